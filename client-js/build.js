@@ -44,8 +44,9 @@ for (const [bundle, entry] of Object.entries(bundles)) {
     format: 'esm',
     target: 'es2022',
   });
-  // A second minifier saves 3 % after compression.
-  const { code } = await minify(text, { module: true, ecma: 2020, format: { ascii_only: true } });
+  // A second minifier saves 3 % after compression. Rewritten comparisons would compress worse.
+  const compress = { passes: 2, comparisons: false };
+  const { code } = await minify(text, { module: true, ecma: 2020, compress, format: { ascii_only: true } });
   writeFileSync(join(out, bundle), `/* Helios client, MIT */\n${code}\n`);
 }
 const tsc = join(root, 'node_modules/typescript/bin/tsc');

@@ -11,6 +11,7 @@ export const CLOSE_CODES = Object.freeze({
   1009: { name: 'TOO_BIG', reconnect: false },
   1011: { name: 'INTERNAL', reconnect: true },
   1012: { name: 'RESTART', reconnect: true },
+  1013: { name: 'TRY_AGAIN_LATER', reconnect: true },
   4008: { name: 'SLOW_CONSUMER', reconnect: true },
   4009: { name: 'PING_TIMEOUT', reconnect: true },
   4010: { name: 'IDLE_TIMEOUT', reconnect: true },

@@ -153,6 +153,15 @@ groups:
           summary: "{{ $value | humanize }} clients per second are disconnected because they do not keep up"
           runbook: "Publish less or smaller messages, or set the option slow of the topic's namespace to latest."
 
+      - alert: HeliosClientsAreEvicted
+        expr: sum without (action) (rate(helios_connection_evictions_total[10m])) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The connections of {{ $labels.instance }} hold more memory than they may"
+          runbook: "Raise connections.memory_max, or block the address that the log names."
+
       - alert: HeliosJobsWaitForWorkers
         expr: >-
           sum by (job) (worker_jobs_ready) > 0

@@ -6,12 +6,13 @@ use super::Config;
 use crate::methods::OptionChange;
 
 /// Options that take effect while the server runs. `*` stands for any name.
-const LIVE: [&str; 32] = [
+const LIVE: [&str; 33] = [
     "connections.close_timeout",
     "connections.frame_bytes_max",
     "connections.idle_timeout",
     "connections.max",
     "connections.max_per_address",
+    "connections.memory_max",
     "connections.message_bytes_max",
     "connections.origins",
     "connections.per_second",

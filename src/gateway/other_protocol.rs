@@ -8,19 +8,22 @@ use actix_codec::Framed;
 use actix_http::h1::Codec;
 use actix_http::header::{HeaderValue, SEC_WEBSOCKET_PROTOCOL};
 use actix_http::{RequestHead, Response};
+use actix_web::HttpRequest;
+use futures_util::FutureExt;
+use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::client_address::client_address;
 use super::follower::IndirectFollower;
 use super::handshake::{self, RequestedProtocol};
 use super::handshake_rejection::{HandshakeRejection, name, refuse};
-use super::http_connections::HttpStream;
+use super::http_connections::{HttpConnection, HttpStream};
 use super::state::GatewayState;
 use cluster::ForwardingNode;
-use protocol::{Dialect, RequestId};
+use protocol::{CloseCode, Dialect, RequestId};
 use session::websocket::Opcode;
 use session::{
-    Caller, Connection, ConnectionHandler, Link, MessageSocket, SessionCaller, SocketMessages, SocketStream,
-    VirtualConnection,
+    Caller, CallerCommand, Connection, ConnectionHandler, Link, MessageSocket, SessionCaller, SessionEnd,
+    SocketMessages, SocketStream, VirtualConnection,
 };
 
 /// What sessions behind other protocols speak, if they need the positions of publications.
@@ -85,6 +88,7 @@ pub(super) async fn accept_messages(
 ) -> Negotiated<MessageSocket> {
     let (response, connection, address) = accept(gateway, request, via, None, EXTENDED).await?;
     let serve = move |link: Arc<Link>, messages: SocketMessages| {
+        link.set_owner(connection.owner());
         actix_rt::spawn(async move {
             let (caller, commands) = Caller::new();
             tokio::select! {
@@ -94,6 +98,21 @@ pub(super) async fn accept_messages(
         });
     };
     Ok((response, MessageSocket::new(serve), address))
+}
+
+/// Serves the caller behind a streamed response. An eviction closes the HTTP connection too: its
+/// unread events would stay in memory.
+pub(super) fn serve_stream(
+    request: &HttpRequest,
+    connection: VirtualConnection,
+    commands: UnboundedReceiver<CallerCommand>,
+) -> impl Future<Output = Option<SessionEnd>> + use<> {
+    let socket = request.conn_data::<Arc<HttpConnection>>().cloned();
+    SessionCaller::run(connection, commands).inspect(move |end| {
+        if end.as_ref().is_some_and(|end| end.code == CloseCode::TryAgainLater.code()) {
+            socket.inspect(|socket| socket.close());
+        }
+    })
 }
 
 /// Sends a plain message. If the client does not read, the link closes itself.

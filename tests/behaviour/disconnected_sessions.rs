@@ -62,9 +62,10 @@ async fn the_memory_of_disconnected_sessions_is_limited() {
     let set = ("starling:set", json!({ "name": "a", "value": long(60_000) }));
     let watch = ("kv:watch", json!({ "key": long(4_000) }));
     let filter: Vec<String> = (0..100).map(|number| format!("{number}{}", long(250))).collect();
-    let subscribe = ("topic:subscribe", json!({ "topics": ["demo:a", "demo:b"], "filter": { "a": filter } }));
+    let subscribe = |topic| ("topic:subscribe", json!({ "topic": topic, "filter": { "a": filter } }));
     let message = ("demo:topic", json!({ "topic": "news", "data": long(60_000) }));
-    for requests in [vec![set], vec![watch; 4], vec![subscribe], vec![message]] {
+    for requests in [vec![set], vec![watch; 4], vec![subscribe("demo:a"), subscribe("demo:b")], vec![message]]
+    {
         let server = server_with(|config| config.sessions.disconnected_bytes_max = ByteSize::kib(100));
         let token = logged_in(&server, "ann").await["accessToken"].clone();
         let mut first = leave(&server, Some(&token), &requests).await;

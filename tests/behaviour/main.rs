@@ -33,6 +33,7 @@ mod cli_store;
 mod cli_terminal;
 mod cli_universe;
 mod client_cases;
+mod client_eviction;
 mod client_heartbeat;
 mod clock_correction;
 mod cluster;

@@ -147,6 +147,14 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'helios_connection_evictions_total{job="helios",instance="a",action="close"}', values: '0+5x30'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeliosClientsAreEvicted",alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'worker_jobs_ready{job="helios",instance="a"}', values: '5x30'}
       - {series: 'worker_jobs_dequeued_total{job="helios",instance="a"}', values: '7x30'}
     promql_expr_test:

@@ -53,6 +53,11 @@ impl Filter {
         texts.map(|text| text.len() + escapes(text) + 2 * size_of::<Box<str>>()).sum()
     }
 
+    /// The address of its memory, which clones have in common.
+    pub fn address(&self) -> usize {
+        self.0.as_ref().map_or(0, |wanted| Arc::as_ptr(wanted).addr())
+    }
+
     fn wanted(&self) -> &WantedTags {
         self.0.as_deref().unwrap_or(const { &BTreeMap::new() })
     }

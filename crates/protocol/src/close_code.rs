@@ -17,6 +17,8 @@ pub enum CloseCode {
     Internal,
     /// The server shuts down or restarts.
     Restart,
+    /// The server is overloaded: its connections hold too much memory.
+    TryAgainLater,
     /// The peer is a slow consumer: it reads more slowly than the server writes.
     SlowConsumer,
     /// The peer did not answer a ping (heartbeat) in time.
@@ -33,7 +35,7 @@ pub enum CloseCode {
 
 impl CloseCode {
     /// All close codes.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Normal,
         Self::ProtocolError,
         Self::InvalidUtf8,
@@ -41,6 +43,7 @@ impl CloseCode {
         Self::TooBig,
         Self::Internal,
         Self::Restart,
+        Self::TryAgainLater,
         Self::SlowConsumer,
         Self::PingTimeout,
         Self::IdleTimeout,
@@ -59,6 +62,7 @@ impl CloseCode {
             Self::TooBig => 1009,
             Self::Internal => 1011,
             Self::Restart => 1012,
+            Self::TryAgainLater => 1013,
             Self::SlowConsumer => 4008,
             Self::PingTimeout => 4009,
             Self::IdleTimeout => 4010,
@@ -78,6 +82,7 @@ impl CloseCode {
             Self::TooBig => "TOO_BIG",
             Self::Internal => "INTERNAL",
             Self::Restart => "RESTART",
+            Self::TryAgainLater => "TRY_AGAIN_LATER",
             Self::SlowConsumer => "SLOW_CONSUMER",
             Self::PingTimeout => "PING_TIMEOUT",
             Self::IdleTimeout => "IDLE_TIMEOUT",
@@ -93,6 +98,7 @@ impl CloseCode {
             self,
             Self::Internal
                 | Self::Restart
+                | Self::TryAgainLater
                 | Self::SlowConsumer
                 | Self::PingTimeout
                 | Self::IdleTimeout

@@ -6,6 +6,7 @@ use serde_json::value::RawValue;
 use tokio::sync::{mpsc, oneshot};
 
 use super::feed_data::FeedData;
+use super::memory::MemoryCharge;
 
 /// Calls methods and follows feeds for one client. Clones serve the same one.
 #[derive(Clone, Debug)]
@@ -20,8 +21,8 @@ pub enum CallerCommand {
         method: String,
         /// Its parameters.
         payload: Option<Value>,
-        /// Receives the answer.
-        answer: oneshot::Sender<CallerAnswer>,
+        /// Receives the answer, and the charge for it until it is read.
+        answer: oneshot::Sender<(CallerAnswer, MemoryCharge)>,
     },
     /// Follows a feed until nobody receives its events.
     Follow {
@@ -124,7 +125,7 @@ impl Caller {
     pub async fn call_raw(&self, method: &str, payload: Option<Value>) -> CallerAnswer {
         let (answer, answered) = oneshot::channel();
         let _ = self.0.send(CallerCommand::Call { method: method.to_owned(), payload, answer });
-        answered.await.unwrap_or_else(|_| Err(MethodFailure::closed()))
+        answered.await.map_or_else(|_| Err(MethodFailure::closed()), |(answer, _)| answer)
     }
 
     /// Follows a feed until the stream is dropped. If it ends by itself, its last event is an

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use prometheus::{IntCounter, IntCounterVec, IntGauge, Opts, Registry};
 
-use crate::RequestsInFlight;
+use crate::{RequestsInFlight, UnmeasuredConnections};
 use telemetry::register::{counter, counters, gauge, registered};
 use telemetry::{MetricGroup, PerThreadCounter, PerThreadCounterVec};
 
@@ -34,6 +34,12 @@ pub struct ConnectionMetrics {
     pub outbox_bytes: IntGauge,
     /// Slow consumers: clients that were disconnected because their outbox overflowed.
     pub slow_consumers: IntCounter,
+    /// The memory that counts for `connections.memory_max`, at its last measurement.
+    pub memory_bytes: IntGauge,
+    /// The connections to include in the next measurement.
+    pub unmeasured: UnmeasuredConnections,
+    /// Evictions for `connections.memory_max`, by action: trim, close.
+    pub evictions: IntCounterVec,
     /// Requests accepted and not yet answered.
     pub in_flight: Arc<RequestsInFlight>,
     /// Method handlers that panicked.
@@ -70,6 +76,9 @@ impl MetricGroup for ConnectionMetrics {
             messages_sent: per_thread("helios_messages_sent_total", "Whole messages written"),
             outbox_bytes: gauge(of, "helios_outbox_bytes", "Bytes queued for slow sockets"),
             slow_consumers: counter(of, "helios_slow_consumers_total", "Slow consumers disconnected"),
+            memory_bytes: gauge(of, "helios_connection_memory_bytes", "Memory of connections"),
+            unmeasured: UnmeasuredConnections::default(),
+            evictions: counters(of, "helios_connection_evictions_total", "Evictions for memory", &["action"]),
             in_flight: Arc::new(RequestsInFlight::new(in_flight)),
             handler_panics: counter(of, "helios_handler_panics_total", "Method handlers that panicked"),
             late_answers: counter(of, "helios_late_answers_total", "Answers after the first one"),

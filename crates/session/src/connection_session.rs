@@ -151,6 +151,10 @@ impl BufferedMessages {
         }
     }
 
+    fn bytes(&self) -> usize {
+        self.found.as_ref().map_or(self.bytes, |inbound| inbound.sequencer.bytes())
+    }
+
     /// Starts the lookup of the session. Returns whether the frame was the resume request.
     fn start_resolving(
         &mut self,
@@ -274,6 +278,14 @@ impl ConnectionHandler for ConnectionSession {
             State::Ready(inbound) => inbound.sequencer.is_full(),
             State::Resolving(pending) => pending.borrow().is_full(),
             _ => false,
+        }
+    }
+
+    fn buffered_bytes(&self) -> usize {
+        match &self.state {
+            State::Ready(inbound) => inbound.sequencer.bytes(),
+            State::Resolving(pending) => pending.borrow().bytes(),
+            _ => 0,
         }
     }
 

@@ -26,6 +26,10 @@ pub trait ConnectionHandler: Unpin + 'static {
     fn is_full(&self) -> bool {
         false
     }
+    /// The bytes of messages that wait to be handled. They count for `connections.memory_max`.
+    fn buffered_bytes(&self) -> usize {
+        0
+    }
     /// The socket is closed, with this close code. Called once, after every other method.
     fn closed(&mut self, code: u16);
 }

@@ -8,9 +8,9 @@
 //! running twice, and `output_commit` a confirmed notification from being lost. `session` is the
 //! state that outlives a socket, `recovery` the session resumption, `manager` the session table
 //! with admission control, `account_sessions` the index by account, `message_pool` the interning of
-//! missed messages, `user_shares` the fairness of limits, `maintenance` the periodic work. Not
-//! here: the implementation of any method, the storage of sessions, and HTTP beyond the raw socket
-//! that an upgrade leaves behind.
+//! missed messages, `memory` the eviction of clients, `user_shares` the fairness of limits,
+//! `maintenance` the periodic work. Not here: the implementation of any method, the storage of
+//! sessions, and HTTP beyond the raw socket that an upgrade leaves behind.
 
 mod account_sessions;
 mod active_users;
@@ -35,6 +35,7 @@ mod listeners;
 mod mailbox;
 mod maintenance;
 mod manager;
+mod memory;
 mod message_counters;
 mod message_pool;
 mod message_socket;
@@ -77,6 +78,9 @@ pub use listeners::{Listeners, ServerEvent, ServerListener};
 pub use mailbox::Mailbox;
 pub use manager::{
     AdmissionError, ConnectionSlot, MovingClients, ServerStopping, Starlings, StarlingsManager,
+};
+pub use memory::{
+    EVICTION_REASON, Footprint, MemoryCharge, MemoryHolder, TrafficCounter, UnmeasuredConnections,
 };
 pub use message_socket::{MessageSocket, SocketMessages};
 pub use metrics::SessionMetrics;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::link::Link;
+use super::memory::MemoryMonitor;
 use super::session::Session;
 use super::shared::ServerState;
 
@@ -18,6 +19,7 @@ pub(crate) fn start_maintenance(shared: &Arc<ServerState>) {
     let interval = interval.clamp(Duration::from_secs(1), Duration::from_secs(60));
     actix_rt::spawn(prune_request_logs(Arc::downgrade(shared), interval));
     actix_rt::spawn(recount_disconnected(Arc::downgrade(shared)));
+    MemoryMonitor::start(shared);
 }
 
 async fn recount_disconnected(shared: Weak<ServerState>) {

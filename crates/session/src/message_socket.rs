@@ -79,6 +79,10 @@ impl ConnectionHandler for MessageSocket {
         self.backlog.is_full()
     }
 
+    fn buffered_bytes(&self) -> usize {
+        self.backlog.bytes()
+    }
+
     fn closed(&mut self, _: u16) {
         self.backlog.read_from(None);
         self.texts.close();

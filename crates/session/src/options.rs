@@ -46,6 +46,10 @@ pub struct ConnectionOptions {
     pub requests_max: usize,
     /// Maximum size of the payloads of all in-flight requests of one connection.
     pub requests_bytes_max: ByteSize,
+    /// Maximum memory of all connections and their sessions, for what each holds beyond 16 KiB.
+    /// Above it, the largest ones of the address with the most lose what is kept for a resume, or
+    /// are closed with 1013. 0B is a quarter of the memory of the machine or its container.
+    pub memory_max: ByteSize,
     /// Time that another peer has to answer a forwarded request.
     pub proxy_timeout: DurationOption,
     /// What happens to messages with a `peer` field: "off" refuses them, "by_id" forwards them to
@@ -81,6 +85,7 @@ impl Default for ConnectionOptions {
             read_pause_bytes: ByteSize::kib(64),
             requests_max: 2_000,
             requests_bytes_max: ByteSize::mib(16),
+            memory_max: ByteSize(0),
             proxy_timeout: DurationOption::secs(30),
             proxy: ProxyMode::Off,
         }

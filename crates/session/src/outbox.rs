@@ -6,6 +6,7 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 
+use super::memory::{Footprint, FrameBuffer};
 use super::websocket::{Opcode, frame_head};
 
 /// Shared frames of this size or more are queued without a copy; smaller ones are cheaper to copy.
@@ -44,6 +45,8 @@ pub(super) fn recycle(written: Bytes) {
 pub(super) struct Outbox {
     sealed: VecDeque<Bytes>,
     open: Vec<u8>,
+    /// The bytes that were taken last. All of them are in memory until the last one is written.
+    taken: FrameBuffer,
     /// Bytes that were pushed and not yet reported as written.
     waiting: usize,
     /// Of these, bytes that do not count against the limit: those replayed after a resume, and a
@@ -176,6 +179,12 @@ impl Outbox {
 
     /// Takes the next bytes to write.
     pub(super) fn take(&mut self) -> Option<Bytes> {
+        let bytes = self.pop();
+        self.taken = bytes.as_ref().map(FrameBuffer::of).unwrap_or_default();
+        bytes
+    }
+
+    fn pop(&mut self) -> Option<Bytes> {
         let Some(first) = self.sealed.pop_front() else {
             return (!self.open.is_empty()).then(|| std::mem::take(&mut self.open).into());
         };
@@ -207,6 +216,13 @@ impl Outbox {
     /// Bytes that wait, including those that were taken and are not written yet.
     pub(super) fn waiting(&self) -> usize {
         self.waiting
+    }
+
+    /// Adds the frames that wait to the memory of a connection.
+    pub(super) fn measure(&self, footprint: &mut Footprint) {
+        footprint.bytes += self.open.len();
+        footprint.frames.push(self.taken);
+        footprint.frames.extend(self.sealed.iter().map(FrameBuffer::of));
     }
 
     /// Whether there is nothing left to take.

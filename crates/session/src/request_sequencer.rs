@@ -229,6 +229,11 @@ impl RequestSequencer {
         queue.slots.len() >= MESSAGES_MAX || queue.bytes >= BYTES_MAX
     }
 
+    /// The size of the messages that wait.
+    pub(super) fn bytes(&self) -> usize {
+        self.0.borrow().bytes
+    }
+
     /// Queues work that runs once all requests before it have started.
     pub(super) fn enqueue(&self, bytes: usize, work: Work) {
         let mut queue = self.0.borrow_mut();

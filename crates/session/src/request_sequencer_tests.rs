@@ -3,7 +3,7 @@
 use super::*;
 use crate::heartbeat::Liveness;
 
-fn link() -> Link {
+fn link() -> Arc<Link> {
     Link::new(None, 1_000, Arc::default(), Liveness::starting(0))
 }
 

@@ -1,7 +1,7 @@
 //! Backpressure: how much a client has sent, or its feeds have for it, that is not read yet.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -20,6 +20,8 @@ pub struct Backlog {
     room: Notify,
     /// The WebSocket that is read again once there is room.
     link: Mutex<Option<Arc<Link>>>,
+    /// The connection for whose memory the bytes count, unless its handler reports them.
+    charged: Weak<Link>,
 }
 
 /// Something that waits for its reader.
@@ -38,13 +40,17 @@ struct Counted {
 }
 
 impl Backlog {
+    pub(crate) fn charged_to(link: &Arc<Link>) -> Self {
+        Self { charged: Arc::downgrade(link), ..Self::default() }
+    }
+
     /// Whether so much waits that nothing more may come.
     pub fn is_full(&self) -> bool {
         self.bytes() >= BYTES_MAX
     }
 
     /// How many bytes wait.
-    pub(crate) fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         self.bytes.load(Ordering::Relaxed)
     }
 
@@ -63,6 +69,7 @@ impl Backlog {
     pub fn count<T>(self: &Arc<Self>, item: T, bytes: usize) -> Unread<T> {
         let bytes = bytes + PACKET_BYTES;
         self.bytes.fetch_add(bytes, Ordering::Relaxed);
+        self.charged.upgrade().inspect(|link| link.change_charge(0, bytes));
         Unread { item, _counted: Counted { bytes, backlog: Arc::clone(self) } }
     }
 
@@ -74,6 +81,7 @@ impl Backlog {
 
 impl Drop for Counted {
     fn drop(&mut self) {
+        self.backlog.charged.upgrade().inspect(|link| link.change_charge(self.bytes, 0));
         let before = self.backlog.bytes.fetch_sub(self.bytes, Ordering::Relaxed);
         if before >= BYTES_MAX && before - self.bytes < BYTES_MAX {
             self.backlog.room.notify_waiters();

@@ -4,7 +4,7 @@
 
 use std::future::poll_fn;
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
 
 use bytes::{Buf, BytesMut};
@@ -14,8 +14,10 @@ use super::connection_session::ConnectionSession;
 use super::connection_traits::ConnectionHandler;
 use super::heartbeat::{self, Liveness};
 use super::link::{Forwarder, Link, NextWrite};
-use super::session::{CompoundRequests, ConnectionDrain};
+use super::memory::MemoryCharge;
+use super::session::{CompoundRequests, ConnectionDrain, Session};
 use super::shared::ServerState;
+use super::unread::Backlog;
 use base::{Clock, StarlingId};
 use protocol::{Codec, EncodeError, Outgoing, Raw, RequestId};
 
@@ -52,7 +54,7 @@ impl VirtualConnection {
     pub fn open(mut handler: ConnectionSession, address: Option<IpAddr>, shared: &ServerState) -> Self {
         let liveness = Liveness::starting(heartbeat::now());
         let limit = shared.options.get().outbox_bytes_max.0;
-        let link = Arc::new(Link::new(address, limit, Arc::clone(&shared.connection_metrics), liveness));
+        let link = Link::new(address, limit, Arc::clone(&shared.connection_metrics), liveness);
         handler.opened(&link);
         let message_bytes_max = shared.options.get().message_bytes_max.0;
         let clock = shared.clock.clone();
@@ -85,10 +87,30 @@ impl VirtualConnection {
             return;
         }
         self.link.heard(true, heartbeat::now());
-        if text.len() <= self.message_bytes_max {
-            return self.handler.text(text);
+        match text.len() <= self.message_bytes_max {
+            true => self.handler.text(text),
+            false => self.handler.too_long(text.len() as u64, &text.as_bytes()[..self.message_bytes_max]),
         }
-        self.handler.too_long(text.len() as u64, &text.as_bytes()[..self.message_bytes_max]);
+        self.report_buffered(text.len());
+    }
+
+    /// Counts memory that the other protocol holds for the peer, until the result is dropped.
+    pub fn charge(&self, bytes: usize) -> MemoryCharge {
+        self.link.charge(bytes)
+    }
+
+    /// Its session, for [`Link::set_owner`] of the socket that carries it.
+    pub fn owner(&self) -> Weak<Session> {
+        self.link.owner()
+    }
+
+    /// Creates a backlog whose bytes are charged to the connection.
+    pub(super) fn backlog(&self) -> Arc<Backlog> {
+        Arc::new(Backlog::charged_to(&self.link))
+    }
+
+    fn report_buffered(&self, received: usize) {
+        self.link.report_buffered(self.handler.buffered_bytes(), received);
     }
 
     /// Calls a method for the peer. The response is one of the next messages.
@@ -165,6 +187,17 @@ impl VirtualConnection {
         poll_fn(|cx| self.poll_next(cx)).await
     }
 
+    /// As [`VirtualConnection::next`], but while it `is_paused`, only an eviction is noticed.
+    pub(super) async fn next_unless(&mut self, is_paused: bool) -> VirtualEvent {
+        poll_fn(|cx| {
+            if is_paused {
+                self.link.arm(cx.waker());
+            }
+            if is_paused && !self.link.is_evicted() { Poll::Pending } else { self.poll_next(cx) }
+        })
+        .await
+    }
+
     fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<VirtualEvent> {
         self.link.arm(cx.waker());
         loop {
@@ -192,6 +225,10 @@ impl VirtualConnection {
                     let reason = String::from_utf8_lossy(payload.get(2..).unwrap_or_default()).into_owned();
                     return Poll::Ready(VirtualEvent::Closed(code, reason));
                 }
+                // Evicted twice before its close frame was taken.
+                NextWrite::Nothing if self.link.is_expired() => {
+                    return Poll::Ready(VirtualEvent::Closed(self.link.gone(0), self.link.close_reason()));
+                }
                 NextWrite::Nothing if self.was_full && !self.handler.is_full() => {
                     self.was_full = false;
                     return Poll::Ready(VirtualEvent::Room);
@@ -201,6 +238,7 @@ impl VirtualConnection {
                     if self.frames.is_empty() {
                         self.frames = BytesMut::new();
                     }
+                    self.report_buffered(0);
                     if self.link.prepare_to_wait(false, 0) {
                         return Poll::Pending;
                     }

@@ -42,6 +42,11 @@ impl Engine {
 }
 
 impl Assembler {
+    /// The size of the incomplete packet.
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Takes a packet, and returns it if it is complete. Fails while another one is not.
     pub(super) fn packet(&mut self, packet: Packet, bytes: usize) -> Result<Assembled, Unexpected> {
         match (&self.packet, packet.attachments) {

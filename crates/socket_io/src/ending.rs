@@ -7,7 +7,7 @@ use tokio::sync::Semaphore;
 use super::binary::Assembler;
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
-use super::transport::PacketTransport;
+use super::transport::{PacketTransport, TransportState};
 use protocol::CloseCode;
 
 /// The memory for the last packets of all connections that have ended. These count for no limit
@@ -17,12 +17,22 @@ static LINGERING_BYTES: Semaphore = Semaphore::const_new(64 << 20);
 impl Engine {
     /// Ends the connection. A waiting request gets the last packet.
     pub(super) fn end(&self, last: Option<EnginePacket>) {
+        self.end_after(last, |_| {});
+    }
+
+    /// The same, with a last change of its transport. Returns whether it had not ended yet.
+    pub(super) fn end_after(
+        &self,
+        last: Option<EnginePacket>,
+        change: impl FnOnce(&mut TransportState),
+    ) -> bool {
         let lingers = last.is_some();
         let transport = {
             let mut state = self.state.lock();
             if matches!(state.transport, PacketTransport::Ended(_)) {
-                return;
+                return false;
             }
+            change(&mut state);
             let is_polled = matches!(state.transport, PacketTransport::Polling { waiting: Some(_) });
             if !is_polled && (!lingers || self.has_left()) {
                 state.clear();
@@ -43,6 +53,7 @@ impl Engine {
             None => self.io.forget(self.id()),
         }
         self.ended.notify_one();
+        true
     }
 
     fn close_clients(&self) {
@@ -59,8 +70,7 @@ impl Engine {
     /// Stays for a while, so that a request that comes now still learns how it has ended. Without
     /// memory for the packets that wait, it learns only that it has.
     fn linger(self: Arc<Self>) {
-        let bytes = self.state.lock().queued_bytes() + self.own.as_ref().map_or(0, |own| own.kept_bytes());
-        let room = LINGERING_BYTES.try_acquire_many(u32::try_from(bytes).unwrap_or(u32::MAX));
+        let room = LINGERING_BYTES.try_acquire_many(u32::try_from(self.outgoing_bytes()).unwrap_or(u32::MAX));
         if room.is_err() {
             let mut state = self.state.lock();
             state.clear();

@@ -20,7 +20,7 @@ use super::transport::{
     PAYLOAD_BYTES_MAX, PAYLOAD_PACKETS_MAX, PacketTransport, PollError, TransportState, write,
 };
 use identity::Principal;
-use session::{Backlog, ConnectionSlot, Link, wait_for_room};
+use session::{Backlog, ConnectionSlot, Link, TrafficCounter, wait_for_room};
 
 /// Sends each message back, as the test suite of Engine.IO wants it: HELIOS_TEST_ENGINE_ECHO. Not
 /// in release builds.
@@ -50,6 +50,7 @@ pub struct Engine {
     pub(super) own: Option<Arc<PollingClient>>,
     /// What the client has sent, and nobody has read.
     pub(super) backlog: Arc<Backlog>,
+    pub(super) traffic: TrafficCounter,
     /// The client has connected to a namespace.
     pub(super) connected: AtomicBool,
     /// The client has said that it leaves, so that nobody waits for it to come back.
@@ -102,6 +103,7 @@ impl Engine {
             connected: AtomicBool::new(own.is_some()),
             own,
             backlog,
+            traffic: TrafficCounter::default(),
             left: AtomicBool::new(false),
             dismissed: AtomicBool::new(false),
             assembler: Mutex::default(),
@@ -126,8 +128,10 @@ impl Engine {
             PacketTransport::WebSocket(link) if !state.upgrading => write(&Arc::clone(link), &packet),
             PacketTransport::Ended(_) => {}
             _ => {
+                let bytes = packet.len();
                 let too_slow = state.push(packet) > self.io.queue_bytes_max();
                 drop(state);
+                self.count_traffic(bytes);
                 self.changed.notify_one();
                 if too_slow {
                     tracing::debug!(sid = self.id, "a client that polls too slowly is disconnected");
@@ -217,6 +221,7 @@ impl Engine {
             self.send(packet);
             return true;
         }
+        let bytes = packet.len();
         let is_valid = match packet {
             EnginePacket::Pong(_) => {
                 self.pong.notify_one();
@@ -238,6 +243,7 @@ impl Engine {
             EnginePacket::Noop => true,
             EnginePacket::Open(_) | EnginePacket::Ping(_) | EnginePacket::Upgrade => false,
         };
+        self.count_traffic(bytes);
         if !is_valid {
             self.end(None);
         }

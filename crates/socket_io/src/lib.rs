@@ -6,7 +6,7 @@
 //! `client` is one client in one namespace, with the packets that it may have missed.
 //! `polling_client` is one of our own clients where WebSockets are blocked, `event_client` one
 //! without the layers of Socket.IO. Sessions, limits and rights are those of [`session`]: a client
-//! is a [`VirtualConnection`].
+//! is a [`VirtualConnection`], and `memory` reports what it holds beside that.
 //!
 //! [`VirtualConnection`]: session::VirtualConnection
 
@@ -22,6 +22,7 @@ mod engine_socket;
 mod event_client;
 mod events;
 mod heartbeat;
+mod memory;
 mod missed;
 mod namespaces;
 mod options;

@@ -48,6 +48,11 @@ impl MissedEvents {
         self.last + 1
     }
 
+    /// The size of the events.
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Keeps the next event.
     pub(super) fn push(&mut self, packets: Vec<EnginePacket>) {
         self.last += 1;

@@ -1,14 +1,15 @@
 //! What a client gets: events, acknowledgements, and what it has missed.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use serde_json::{Value, json};
 
 use super::binary;
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
-use super::missed::MissedEvents;
+use super::memory::RecoveryBuffer;
 use super::packet::{Packet, PacketKind, is_reserved};
+use session::Session;
 
 /// The packets to one client in one namespace.
 pub(super) struct OutgoingPackets {
@@ -20,18 +21,18 @@ pub(super) struct OutgoingPackets {
     /// The client knows that it is connected. Until then, events wait.
     pub(super) connected: bool,
     waiting: Vec<EnginePacket>,
-    pub(super) missed: MissedEvents,
+    pub(super) missed: Arc<RecoveryBuffer>,
 }
 
 impl OutgoingPackets {
-    pub(super) fn new(engine: &Arc<Engine>, namespace: &str) -> Self {
+    pub(super) fn new(engine: &Arc<Engine>, namespace: &str, owner: Weak<Session>) -> Self {
         Self {
             namespace: namespace.to_owned(),
             engine: Some(Arc::clone(engine)),
             private_id: None,
             connected: false,
             waiting: Vec::new(),
-            missed: MissedEvents::default(),
+            missed: RecoveryBuffer::new(engine, owner),
         }
     }
 
@@ -54,7 +55,7 @@ impl OutgoingPackets {
 
     /// Forgets the events for a client that is not connected yet.
     pub(super) fn discard_waiting(&mut self) {
-        (self.waiting, self.missed) = Default::default();
+        (self.waiting, *self.missed.events.lock()) = Default::default();
     }
 
     /// Sends an event. With an acknowledgement it is not repeated to a client that reconnects.
@@ -66,7 +67,7 @@ impl OutgoingPackets {
         let is_persisted = self.private_id.is_some() && ack.is_none();
         if is_persisted {
             // The client remembers the last argument as its offset.
-            arguments.push(self.missed.next().to_string().into());
+            arguments.push(self.missed.events.lock().next().to_string().into());
         }
         let packets = write(Packet::new(PacketKind::Event, &self.namespace, ack, Some(arguments.into())));
         match self.connected {

@@ -97,6 +97,7 @@ impl SocketIo {
         let handshake = SocketIoHandshake { principal: Principal::default(), address, slot: None };
         let engine = self.keep(Engine::open(self, random_id(), handshake, None, Some(Arc::clone(&client))));
         let connection = VirtualConnection::open(session, address, &self.0.shared);
+        engine.set_owner(connection.owner());
         actix_rt::spawn(client.carry(Arc::clone(&engine), Box::new(connection)));
         engine
     }

@@ -1,11 +1,11 @@
 //! The transport of a connection, and the packets that wait for it.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use super::engine_packet::EnginePacket;
-use session::Link;
 use session::websocket::Opcode;
+use session::{Link, Session};
 
 /// The most bytes in the body of a request, as the handshake says.
 pub(super) const PAYLOAD_BYTES_MAX: usize = 1_000_000;
@@ -25,6 +25,8 @@ pub(super) struct TransportState {
     pub(super) upgrading: bool,
     /// The follower that forwards the WebSocket or the last poll, until it announces its stop.
     pub(super) via: Option<u64>,
+    /// The session for whose user its memory counts.
+    pub(super) owner: Weak<Session>,
 }
 
 /// How packets reach the client.
@@ -65,7 +67,15 @@ pub enum PollError {
 
 impl TransportState {
     pub(super) fn new(transport: PacketTransport) -> Self {
-        Self { transport, queue: VecDeque::new(), queued_bytes: 0, polls: 0, upgrading: false, via: None }
+        Self {
+            transport,
+            queue: VecDeque::new(),
+            queued_bytes: 0,
+            polls: 0,
+            upgrading: false,
+            via: None,
+            owner: Weak::new(),
+        }
     }
 
     /// Lets a request wait for packets, and returns its id. It takes the place of an earlier one
@@ -127,6 +137,7 @@ impl TransportState {
     pub(super) fn change_to(&mut self, link: &Arc<Link>) {
         std::mem::take(&mut self.queue).iter().for_each(|packet| write(link, packet));
         (self.queued_bytes, self.upgrading) = (0, false);
+        link.set_owner(self.owner.clone());
         self.transport = PacketTransport::WebSocket(Arc::clone(link));
     }
 

@@ -14,7 +14,7 @@ use crate::gateway::state::GatewayState;
 use crate::gateway::validators;
 use ::graphql::{Request, Response, Schema};
 use session::dispatch::{MethodError, Transport};
-use session::{Caller, CallerAnswer, CallerCommand, MethodFailure};
+use session::{Caller, CallerAnswer, CallerCommand, MemoryCharge, MethodFailure};
 
 const JSON: &str = "application/json";
 const GRAPHQL: &str = "application/graphql-response+json";
@@ -94,14 +94,14 @@ async fn call(
     sender: &MethodCaller<'_>,
     method: String,
     payload: Option<Json>,
-    answer: oneshot::Sender<CallerAnswer>,
+    answer: oneshot::Sender<(CallerAnswer, MemoryCharge)>,
 ) {
     let result = match sender.revalidated() {
         Ok(sender) => sender.call(&method, payload.unwrap_or_default(), None).await.read(),
         Err(revoked) => Err(revoked),
     };
     // The request may have failed meanwhile.
-    let _ = answer.send(result.map_err(|error| call_error(&error)));
+    let _ = answer.send((result.map_err(|error| call_error(&error)), MemoryCharge::default()));
 }
 
 /// The error of a method, for the fields that have called it.

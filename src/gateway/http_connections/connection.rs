@@ -110,7 +110,7 @@ impl HttpConnection {
         }
     }
 
-    pub(super) fn close(&self) {
+    pub(in super::super) fn close(&self) {
         self.ended.store(true, Ordering::Relaxed);
         if let Some(waker) = self.waker.lock().take() {
             waker.wake();

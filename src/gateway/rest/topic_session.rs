@@ -15,7 +15,7 @@ use super::topic_stream::EventFormat;
 use crate::gateway::observe::address_of;
 use crate::gateway::other_protocol;
 use protocol::ErrorCode;
-use session::{Caller, Feed, FeedEvent, FeedItem, MethodFailure, SessionCaller};
+use session::{Caller, Feed, FeedEvent, FeedItem, MethodFailure};
 
 /// Streams the events of a feed until the client leaves.
 pub(super) async fn follow(
@@ -32,7 +32,7 @@ pub(super) async fn follow(
     })?;
     let is_pattern = matches!(&feed, Feed::Topic { topic, .. } if topic.contains('*'));
     let (caller, commands) = Caller::new();
-    actix_rt::spawn(SessionCaller::run(connection, commands));
+    actix_rt::spawn(other_protocol::serve_stream(&rest.request, connection, commands));
     // The stream ends with its session; the client reconnects and resumes.
     let goes_on = |event: &FeedEvent| !matches!(event, Err(error) if error.code == MethodFailure::CLOSED);
     let mut feed = Box::pin(caller.follow(feed).take_while(move |event| ready(goes_on(event))));

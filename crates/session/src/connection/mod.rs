@@ -37,6 +37,8 @@ pub struct Connection<T: SocketStream, S: ConnectionHandler> {
     writing: Bytes,
     /// Bytes written since the last report to the link.
     written: usize,
+    /// Bytes read since the last report to the link.
+    received: u32,
     /// The last write was blocked: the socket took no more bytes.
     write_blocked: bool,
     timing: Timing,
@@ -87,7 +89,7 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
     ) -> Arc<Link> {
         let timing = Timing::of(options);
         let liveness = Liveness::starting(heartbeat::now());
-        let link = Arc::new(Link::new(address, options.outbox_bytes_max.0, Arc::clone(metrics), liveness));
+        let link = Link::new(address, options.outbox_bytes_max.0, Arc::clone(metrics), liveness);
         let limits = FrameLimits {
             message_bytes_max: options.message_bytes_max.0,
             frame_bytes_max: options.frame_bytes_max.0,
@@ -100,6 +102,7 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
             unread,
             writing: Bytes::new(),
             written: 0,
+            received: 0,
             write_blocked: false,
             timing,
             read_pause_bytes: options.read_pause_bytes.0,
@@ -151,6 +154,8 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
     }
 
     fn wait(&mut self, blocked: bool) -> Poll<()> {
+        let buffered = self.decoder.buffered_bytes() + self.unread.len() + self.handler.buffered_bytes();
+        self.link.report_buffered(buffered, std::mem::take(&mut self.received) as usize);
         self.link.prepare_to_wait(blocked, std::mem::take(&mut self.written));
         Poll::Pending
     }

@@ -48,6 +48,7 @@ impl<T: SocketStream, S: ConnectionHandler> Connection<T, S> {
             Poll::Ready(0) => Reading::Ended,
             Poll::Ready(count) => {
                 self.link.metrics().received_bytes.inc_by(count as u64);
+                self.received += count as u32;
                 self.handle_bytes(&mut buffer[..count], slice.get_or_insert_with(TimeSlice::begin))
             }
         };

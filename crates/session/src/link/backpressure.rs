@@ -56,6 +56,7 @@ impl Link {
         wanted: impl Fn() -> bool,
     ) -> Result<(), DeliveryError> {
         let has_room = || self.has_room(payload.len());
+        let _waiting = (!has_room()).then(|| self.charge(payload.len()));
         wait_for_room(|| has_room() || !wanted()).await;
         if !has_room() && !wanted() {
             return Err(DeliveryError::Closed);

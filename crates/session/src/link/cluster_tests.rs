@@ -53,7 +53,7 @@ impl RemoteSocket for Node {
     }
 }
 
-fn forwarded_link() -> (Link, Receiver<Bytes>, impl Fn() -> bool) {
+fn forwarded_link() -> (Arc<Link>, Receiver<Bytes>, impl Fn() -> bool) {
     let link = Link::new(None, 1_000, Arc::default(), Liveness::starting(0));
     let ((frames, forwarded), in_group) = (sync_channel(1), Arc::<AtomicBool>::default());
     link.set_forwarder(Box::new(Node { frames, in_group: Arc::clone(&in_group) }));

@@ -37,6 +37,15 @@ pub(super) enum QueuedPayload<'a> {
     Frame(&'a bytes::Bytes),
 }
 
+impl QueuedPayload<'_> {
+    pub(super) fn len(&self) -> usize {
+        match self {
+            Self::Message(_, payload) => payload.len(),
+            Self::Frame(frame) => frame.len(),
+        }
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct FrameWatcher {
     to: mpsc::Sender<WatchedFrame>,

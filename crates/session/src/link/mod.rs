@@ -3,13 +3,14 @@
 
 mod actor;
 mod backpressure;
+mod close;
 mod cluster;
 mod frame_watcher;
+mod memory;
 
-use std::borrow::Cow;
 use std::net::IpAddr;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize};
+use std::sync::{Arc, Weak};
 use std::task::Waker;
 use std::time::Duration;
 
@@ -20,9 +21,12 @@ pub use backpressure::wait_for_room;
 pub use cluster::Forwarder;
 pub use frame_watcher::WatchedFrame;
 
+use self::close::CloseState;
 use self::frame_watcher::{FrameWatcher, QueuedPayload};
 use super::heartbeat::Liveness;
+use super::memory::TrafficCounter;
 use super::outbox::Outbox;
+use super::session::Session;
 use super::websocket::Opcode;
 use crate::ConnectionMetrics;
 use base::ConnectionId;
@@ -33,6 +37,7 @@ use protocol::CloseCode;
 #[derive(Debug)]
 pub struct Link {
     id: ConnectionId,
+    me: Weak<Self>,
     address: Option<IpAddr>,
     outbox_bytes_max: usize,
     metrics: Arc<ConnectionMetrics>,
@@ -40,6 +45,11 @@ pub struct Link {
     liveness: AtomicU64,
     /// Grows with everything that is received from the peer.
     heard_count: AtomicU32,
+    traffic: TrafficCounter,
+    /// The bytes that the actor and its handler hold.
+    buffered_bytes: AtomicU32,
+    /// The sum of its memory charges.
+    charged_bytes: AtomicUsize,
     /// Whether somebody watches its frames.
     is_watched: AtomicBool,
     /// Whether its client opens another connection when it is asked to move.
@@ -66,26 +76,8 @@ struct State {
     forwarder: Option<Box<dyn Forwarder>>,
     /// The socket may be in multicast groups, so nothing may wait in the outbox.
     in_groups: bool,
-}
-
-/// The progress of a close.
-#[derive(Debug, Default, PartialEq)]
-enum CloseState {
-    #[default]
-    Open,
-    /// No more messages pass, but the close frame waits: the client has a socket until it has
-    /// moved.
-    Deferred,
-    /// Nothing is written any more, because the next leader replays it.
-    Muted,
-    /// A close frame is to be written behind the queued messages.
-    Requested { code: u16, reason: Cow<'static, str> },
-    /// The close frame was taken for writing.
-    Sent { code: u16, reason: Cow<'static, str> },
-    /// The close has timed out: the actor gives up the socket.
-    Expired { code: u16, reason: Cow<'static, str> },
-    /// The actor has ended.
-    Gone { code: u16, reason: Cow<'static, str> },
+    /// The session that it serves. That may be attached to another link.
+    owner: Weak<Session>,
 }
 
 /// The next thing for the actor to write.
@@ -106,22 +98,26 @@ impl Link {
         outbox_bytes_max: usize,
         metrics: Arc<ConnectionMetrics>,
         now: Liveness,
-    ) -> Self {
+    ) -> Arc<Self> {
         let (state, heard_count, is_watched, can_move, is_forwarded, is_refusing) = Default::default();
-        Self {
+        Arc::new_cyclic(|me| Self {
             id: ConnectionId::next(),
+            me: me.clone(),
             address,
             outbox_bytes_max,
             metrics,
             state,
             liveness: AtomicU64::new(now.pack()),
             heard_count,
+            traffic: TrafficCounter::default(),
+            buffered_bytes: AtomicU32::new(0),
+            charged_bytes: AtomicUsize::new(0),
             is_watched,
             can_move,
             is_forwarded,
             is_refusing,
             backlog_bytes: BacklogBytes::default(),
-        }
+        })
     }
 
     /// The number of the connection, for logs.
@@ -187,6 +183,7 @@ impl Link {
             return false;
         };
         queued(payload);
+        self.count_traffic(payload.len());
         state.outbox.mark();
         if !state.awake {
             wake(state);
@@ -242,31 +239,6 @@ impl Link {
         })
     }
 
-    /// Closes the connection after the queued messages are written. Further calls change nothing.
-    pub fn close(&self, code: CloseCode, reason: impl Into<Cow<'static, str>>) {
-        self.close_with(code.code(), reason.into());
-    }
-
-    /// Closes the connection with any close code, such as the one that the peer has sent.
-    pub fn close_with(&self, code: u16, reason: Cow<'static, str>) {
-        let mut state = self.state.lock();
-        if matches!(state.closing, CloseState::Open | CloseState::Deferred) {
-            state.leave_groups();
-            state.closing = CloseState::Requested { code, reason };
-            wake(state);
-        }
-    }
-
-    /// Returns the reason in the close frame; empty if there was none.
-    pub(crate) fn close_reason(&self) -> String {
-        match &self.state.lock().closing {
-            CloseState::Sent { reason, .. }
-            | CloseState::Expired { reason, .. }
-            | CloseState::Gone { reason, .. } => reason.to_string(),
-            _ => String::new(),
-        }
-    }
-
     /// Resumes reading after backpressure: wakes a connection whose handler has room again.
     pub fn resume_reading(&self) {
         wake(self.state.lock());
@@ -286,6 +258,7 @@ impl Link {
         if state.closing != CloseState::Open {
             return Err(DeliveryError::Closed);
         }
+        self.count_traffic(frame.len());
         if state.forwarder.is_some() && self.write_through(&mut state, frame) {
             return Ok(());
         }

@@ -10,20 +10,11 @@ use parking_lot::Mutex;
 use super::state::SessionState;
 use super::state_machine::LifecycleEvent;
 use super::{Session, SessionOptions};
-use crate::dispatch::Peer;
+use crate::memory::{UNCOUNTED_BYTES, limit_or_quarter};
 use crate::recovery::SessionEndReason;
 use crate::shared::ServerState;
 use crate::user_shares::{UserKey, UserShares};
 use base::StarlingId;
-
-/// What a session may keep without counting for `disconnected_bytes_max`.
-const UNCOUNTED_BYTES: usize = 16 << 10;
-
-/// About the memory of a subscription without options.
-const SUBSCRIPTION_BYTES: usize = 256;
-
-/// `disconnected_bytes_max` where the system does not tell how much memory there is.
-const MEMORY_UNKNOWN: usize = 2 << 30;
 
 /// What the disconnected sessions of a server take of each limit.
 #[derive(Debug)]
@@ -50,22 +41,12 @@ pub(super) struct DisconnectedShare {
     pub(super) message_bytes: usize,
 }
 
-/// The memory that methods keep for a session, in bytes, as an extension of it. It counts for
-/// `sessions.disconnected_bytes_max`.
-#[derive(Debug, Default)]
-pub struct RetainedBytes(pub usize);
-
 impl DisconnectedUsage {
     pub(crate) fn new(options: &SessionOptions) -> Self {
-        let quarter = |bytes: u64| usize::try_from(bytes / 4).unwrap_or(usize::MAX);
-        let memory = match options.disconnected_bytes_max.0 {
-            0 => telemetry::available_memory().map_or(MEMORY_UNKNOWN, quarter),
-            bytes => bytes,
-        };
         Self {
             hasher: RandomState::new(),
             sessions: UserShares::new(options.disconnected_max),
-            memory: UserShares::new(memory),
+            memory: UserShares::new(limit_or_quarter(options.disconnected_bytes_max)),
             messages: UserShares::new(options.waiting_bytes_max.0),
             unsettled: Mutex::default(),
         }
@@ -80,9 +61,7 @@ impl DisconnectedUsage {
 impl SessionState {
     /// The memory that counts for the limit, given what the session keeps outside of its state.
     fn counted_memory(&self, retained_bytes: usize) -> usize {
-        let messages = self.replay_buffer.as_ref().map_or(0, |buffer| buffer.memory_bytes());
-        let requests = self.resume.as_ref().map_or(0, |resume| resume.request_log.memory_bytes());
-        (retained_bytes + messages + requests).saturating_sub(UNCOUNTED_BYTES)
+        (retained_bytes + self.memory_bytes()).saturating_sub(UNCOUNTED_BYTES)
     }
 
     /// Counts the bytes that wait for a disconnected peer. Call it after a change of the link or of
@@ -104,18 +83,6 @@ impl DisconnectedShare {
 }
 
 impl Session {
-    /// About the memory of the session outside of its state. Call it without the lock.
-    pub(super) fn retained_bytes(&self) -> usize {
-        if !self.is_resumable() {
-            return 0;
-        }
-        let mut of_methods = 0;
-        self.extensions().if_present(|RetainedBytes(bytes)| of_methods = *bytes);
-        let subscriptions =
-            self.subscriptions.0.lock().as_ref().map_or(0, |inner| inner.all.len()) * SUBSCRIPTION_BYTES;
-        of_methods + subscriptions + self.subscription_option_bytes(|_| false) + self.data.memory_bytes()
-    }
-
     /// Measures a session that loses its connection. Returns whether it may wait for a resume.
     pub(super) fn may_wait(&self, state: &mut SessionState, retained_bytes: usize, is_restart: bool) -> bool {
         state.replay_buffer.iter_mut().for_each(|buffer| buffer.shrink_to_fit());
@@ -177,7 +144,7 @@ impl Session {
         self.shared.session_metrics.disconnected.dec();
     }
 
-    fn user_key(&self) -> UserKey {
+    pub(crate) fn user_key(&self) -> UserKey {
         let owner = self.principal.load();
         UserKey(self.shared.disconnected.hasher.hash_one((owner.user(), owner.name())))
     }

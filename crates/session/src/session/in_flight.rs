@@ -27,6 +27,11 @@ impl InFlightRequests {
         self.0.load(Ordering::Relaxed) / ONE_REQUEST
     }
 
+    /// The size of their payloads.
+    pub(crate) fn bytes(&self) -> usize {
+        (self.0.load(Ordering::Relaxed) % ONE_REQUEST) as usize
+    }
+
     /// Whether there is no in-flight request.
     pub(crate) fn is_empty(&self) -> bool {
         self.0.load(Ordering::Relaxed) < ONE_REQUEST

@@ -57,6 +57,7 @@ impl Session {
             return None;
         }
         state.drop_written(self.dialect);
+        link.set_owner(self.me.clone());
         let effects = self.step(&mut state, LifecycleEvent::Attach(Arc::clone(link)));
         let (epoch, received) = state.inbound.take_over();
         let was_recorded = state.disconnect_time().is_some();
@@ -71,6 +72,7 @@ impl Session {
             state.events.push(greeting.event(&opened.claims));
         }
         drop(state);
+        opened.recovery.iter().for_each(|_| link.measure_soon());
         if !self.dialect.extensions {
             self.resume_subscriptions();
         }

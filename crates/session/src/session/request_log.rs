@@ -170,6 +170,11 @@ impl RequestLog {
         self.bytes + self.known.capacity() * size_of::<(RequestId, Option<u32>, Call)>()
     }
 
+    /// The size of the responses, in bytes.
+    pub(crate) fn response_bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Records that the peer has resumed the session.
     pub(crate) fn mark_resumed(&mut self, now_ms: u64) {
         self.back_ms = now_ms;

@@ -268,15 +268,7 @@ impl Session {
         }
         let Some(resume) = &mut state.resume else { return };
         resume.request_log.answered(id, Some(answer), now_ms);
-        resume.request_log.prune(now_ms, window);
-        let shortened = resume.request_log.take_shortened();
-        if !self.is_journaled() {
-            // Otherwise only the journal takes the ids of pruned requests.
-            resume.request_log.take_dropped();
-        } else if !shortened.is_empty() {
-            drop(state);
-            self.persist_forgotten(shortened);
-        }
+        self.prune_and_unlock(state, now_ms, window);
     }
 
     /// Persists that the responses of these requests are not available any more.

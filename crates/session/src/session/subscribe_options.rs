@@ -35,6 +35,18 @@ impl SubscribeOptions {
             self.about.as_ref().map_or(0, |it| protocol::parsed_size(it.about.to_string().as_bytes()));
         self.filter.bytes() + about
     }
+
+    /// The addresses of the filter and `about`, which clones have in common.
+    pub(super) fn allocations(&self) -> (usize, usize) {
+        (self.filter.address(), self.about.as_ref().map_or(0, |it| Arc::as_ptr(it).addr()))
+    }
+}
+
+/// The options of a subscription, and their [`SubscribeOptions::bytes`].
+#[derive(Debug)]
+pub(super) struct SizedOptions {
+    pub(super) options: SubscribeOptions,
+    pub(super) bytes: usize,
 }
 
 /// A subscription of a session.
@@ -42,7 +54,7 @@ impl SubscribeOptions {
 pub(super) struct SessionSubscription {
     /// Distinguishes this subscription from earlier ones to the same topic.
     pub(super) number: u32,
-    pub(super) options: Option<Box<SubscribeOptions>>,
+    pub(super) options: Option<Box<SizedOptions>>,
     /// The position at which it last began, for a peer that does not know it yet.
     pub(super) position: Position,
     /// The subscription in the hub, while there is one.
@@ -96,9 +108,13 @@ impl SessionSubscription {
         }
     }
 
+    pub(super) fn options(&self) -> SubscribeOptions {
+        self.options.as_ref().map(|it| it.options.clone()).unwrap_or_default()
+    }
+
     /// The subscription as it is persisted.
     pub(super) fn written(&self, rule: Option<Access>) -> Option<Value> {
-        let options = self.options.as_deref().cloned().unwrap_or_default();
+        let options = self.options();
         let position = self.position.to_string();
         let unverified = self.authorization != SubscriptionAuthorization::Granted;
         serde_json::to_value(StoredSubscription { position, rule, unverified, options }).ok()
@@ -106,8 +122,9 @@ impl SessionSubscription {
 }
 
 /// Stores options on the heap, and nothing for the default, which most subscriptions have.
-pub(super) fn boxed(options: &SubscribeOptions) -> Option<Box<SubscribeOptions>> {
-    (*options != SubscribeOptions::default()).then(|| Box::new(options.clone()))
+pub(super) fn boxed(options: &SubscribeOptions) -> Option<Box<SizedOptions>> {
+    (*options != SubscribeOptions::default())
+        .then(|| Box::new(SizedOptions { options: options.clone(), bytes: options.bytes() }))
 }
 
 /// The persisted form of a subscription.

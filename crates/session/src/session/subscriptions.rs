@@ -86,7 +86,7 @@ impl Session {
         let mut inner = self.subscriptions.0.lock();
         let all = inner.iter_mut().flat_map(|inner| inner.all.iter_mut());
         all.filter(|(topic, _)| !replaced(topic))
-            .filter_map(|(_, held)| Some(held.options.as_ref()?.bytes()))
+            .filter_map(|(_, held)| Some(held.options.as_ref()?.bytes))
             .sum()
     }
 
@@ -247,7 +247,7 @@ impl Session {
                 Some(None) => Some(entry.position),
                 None => None,
             };
-            let options = entry.options.as_deref().cloned().unwrap_or_default();
+            let options = entry.options();
             let Ok(subscribed) = self.begin(topic, since, &options, Some(link)) else { continue };
             let replay = subscribed.replay.unwrap_or(match subscribed.position == entry.position {
                 _ if !is_topic_name(topic) => Err(PositionLost::Pattern),

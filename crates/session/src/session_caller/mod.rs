@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use tokio::sync::{mpsc, oneshot};
 
 use super::caller::{CallerAnswer, CallerCommand, Feed, FeedEvent, FeedItem, MethodFailure};
+use super::memory::MemoryCharge;
 use super::unread::Backlog;
 use super::virtual_connection::{VirtualConnection, VirtualEvent};
 use base::TimeSlice;
@@ -66,7 +67,7 @@ struct FollowedTopic {
 }
 
 enum Waiting {
-    Call(oneshot::Sender<CallerAnswer>),
+    Call(oneshot::Sender<(CallerAnswer, MemoryCharge)>),
     Topic(String),
     Keys(FeedSender),
     /// Nobody waits.
@@ -94,7 +95,7 @@ impl SessionCaller {
     ) -> Option<SessionEnd> {
         let (calls, topics, watches) = (HashMap::new(), HashMap::new(), HashMap::new());
         let mut own =
-            Self { connection: Box::new(connection), calls, topics, watches, backlog: Arc::default() };
+            Self { backlog: connection.backlog(), connection: Box::new(connection), calls, topics, watches };
         let mut slice = TimeSlice::begin();
         loop {
             slice.yield_if_used().await;
@@ -110,7 +111,7 @@ impl SessionCaller {
                 // Answers are read before more is asked: many long ones would not fit into the
                 // outbox.
                 biased;
-                event = own.connection.next(), if !is_paused => match event {
+                event = own.connection.next_unless(is_paused) => match event {
                     VirtualEvent::Message(text) => own.receive(&text),
                     VirtualEvent::Room => {}
                     VirtualEvent::Ping => own.connection.answer_ping(),
@@ -200,7 +201,12 @@ impl SessionCaller {
     fn answer(&mut self, waiting: Waiting, result: Result<Option<Raw<'_>>, MethodFailure>) {
         match (waiting, result) {
             // The caller may be gone.
-            (Waiting::Call(answer), result) => drop(answer.send(result.map(read))),
+            (Waiting::Call(answer), result) => {
+                let charge = self
+                    .connection
+                    .charge(result.as_ref().map_or(0, |data| data.map_or(0, |it| it.bytes.len())));
+                drop(answer.send((result.map(read), charge)));
+            }
             (Waiting::Topic(topic), Err(error)) => {
                 let followers = self.topics.remove(&topic).map(|topic| topic.events).unwrap_or_default();
                 followers.into_iter().for_each(|events| drop(events.send(Err(error.clone()))));

@@ -262,6 +262,11 @@ impl Decoder {
         self.message.as_ref().map(|message| message.event(keep)).transpose()
     }
 
+    /// The bytes of the message that is being collected.
+    pub fn buffered_bytes(&self) -> usize {
+        self.message.as_ref().map_or(0, |message| message.bytes.len())
+    }
+
     /// Frees the buffer that the last event borrowed.
     pub fn give_back(&mut self) {
         if std::mem::take(&mut self.lent) {

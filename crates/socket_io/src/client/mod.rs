@@ -76,11 +76,12 @@ impl NamespaceClient {
     ) {
         let session = connection.session_id().and_then(|id| engine.io.shared().session(id));
         let owner = session.map(|session| session.starling().principal());
+        engine.set_owner(connection.owner());
         let mut client = Self {
             io: engine.io.clone(),
             namespace: namespace.to_owned(),
             session: connection.session_id().map(|id| id.to_string()).unwrap_or_default(),
-            to: OutgoingPackets::new(engine, namespace),
+            to: OutgoingPackets::new(engine, namespace, connection.owner()),
             events,
             returns: Arc::default(),
             had_credentials: owner.is_some_and(|owner| owner.name().is_some()),
@@ -130,7 +131,7 @@ impl NamespaceClient {
                 event = self.events.receive(), if patience.is_none() && !is_full => match event.map(|event| event.item) {
                     Some(ClientEvent::Packet(packet)) if self.admitted => self.receive_packet(packet.into(), &mut connection),
                     Some(ClientEvent::Packet(_)) => {}
-                    Some(ClientEvent::Seen(time)) => self.to.missed.forget_until(time),
+                    Some(ClientEvent::Seen(time)) => self.to.missed.events.lock().forget_until(time),
                     Some(ClientEvent::Disconnect) => break connection.close(),
                     Some(ClientEvent::Drain(part)) => self.drain = connection.drain().map(|it| part.start(it)),
                     None if self.to.private_id.is_some() && self.to.connected && !self.has_left() => {

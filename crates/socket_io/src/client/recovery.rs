@@ -19,7 +19,8 @@ impl NamespaceClient {
         let session = connection.session_id().and_then(|id| self.io.shared().session(id));
         let session =
             session.filter(|it| back.namespace == self.namespace && self.is_owner(it, &back.claimant));
-        let Some((session, missed)) = session.zip(self.to.missed.after(back.seen)) else {
+        let missed = self.to.missed.events.lock().after(back.seen);
+        let Some((session, missed)) = session.zip(missed) else {
             drop(back.accepted.send(Err(back.events)));
             return false;
         };
@@ -29,6 +30,7 @@ impl NamespaceClient {
         (self.slot, self.drain) = (None, None);
         let events = std::mem::replace(&mut self.events, back.events);
         events.abandon();
+        back.engine.set_owner(connection.owner());
         if let Some(before) = self.to.engine.replace(back.engine) {
             before.leave(&self.namespace, &events);
         }

@@ -1,6 +1,6 @@
-//! The memory of a replay buffer whose peer is disconnected.
+//! The memory of a replay buffer.
 
-use super::{Entry, ReplayBuffer};
+use super::{Entry, KEEP_BYTES, ReplayBuffer};
 
 impl ReplayBuffer {
     /// Gives back the spare capacity.
@@ -10,8 +10,25 @@ impl ReplayBuffer {
         self.entries.shrink_to_fit();
     }
 
-    /// About the memory of the messages and their entries, in bytes.
+    /// Evicts all messages, as a full buffer does its oldest.
+    pub(crate) fn evict_all(&mut self) {
+        while !self.entries.is_empty() {
+            self.lost = self.first();
+            self.drop_first();
+        }
+        self.shrink_to_fit();
+    }
+
+    /// Frees the room that an empty buffer keeps for a busy peer.
+    pub(crate) fn release_if_empty(&mut self) {
+        if self.entries.is_empty() {
+            self.shrink_to_fit();
+        }
+    }
+
+    /// About the memory of the buffer, in bytes. Much spare capacity is mostly untouched pages.
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.held + self.entries.len() * size_of::<Entry>()
+        let spare = self.start + KEEP_BYTES.min(self.bytes.capacity() - self.bytes.len());
+        self.held + spare + self.entries.capacity() * size_of::<Entry>()
     }
 }

@@ -2,19 +2,20 @@
 
 use std::sync::{Arc, OnceLock};
 
-use ::graphql::{GraphQlOptions, Schema};
+use ::graphql::{GraphQlOptions, RequestMemory, Schema};
 use session::dispatch::Registry;
 
 /// The schema, which is built for the first request.
 #[derive(Clone, Debug)]
 pub(super) struct GraphQl {
     pub(super) options: GraphQlOptions,
+    pub(super) requests: RequestMemory,
     schema: Arc<OnceLock<Option<Schema>>>,
 }
 
 impl GraphQl {
     pub(super) fn new(options: &GraphQlOptions) -> Self {
-        Self { options: options.clone(), schema: Arc::default() }
+        Self { options: options.clone(), requests: RequestMemory::default(), schema: Arc::default() }
     }
 
     /// The schema; `None` if the methods allow none, which is logged.

@@ -78,6 +78,7 @@ mod fair_queueing;
 mod framing;
 mod full_store;
 mod golden_data;
+mod graphql_memory;
 mod hooks;
 mod http;
 mod http_crowd;

@@ -2,8 +2,8 @@
 //! validated, and of its response while that is built. Lists and aliases multiply each other, also
 //! in introspection, which calls no method and so needs no permission.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use async_graphql::async_trait::async_trait;
 use async_graphql::extensions::{
@@ -12,13 +12,15 @@ use async_graphql::extensions::{
 };
 use async_graphql::parser::types::{BaseType, OperationType, Type};
 use async_graphql::{
-    ErrorExtensionValues, Name, Request, Response, ServerError, ServerResult, ValidationResult, Value,
+    ErrorExtensionValues, Request, Response, ServerError, ServerResult, ValidationResult, Value,
 };
 use futures_util::stream::{self, BoxStream, StreamExt};
 use tokio::sync::Notify;
 
 use super::expansion::{check_expansion, memory_of, variable_definitions};
-use super::response_memory::{MemoryShare, ResponseMemory};
+use super::memory_budget::{MemoryBudget, MemoryShare};
+use super::request::has_operation;
+use super::request_memory::{OperationMemory, RequestMemory, query_bytes, values_bytes};
 
 const TOO_LARGE: &str = "RESPONSE_TOO_LARGE";
 const BUSY: &str = "METHOD_BUSY";
@@ -41,7 +43,7 @@ const ERROR_BYTES_MAX: usize = 1_000;
 pub(crate) struct CostLimits {
     /// The most fields, fragments, directives and arguments of an expanded query.
     pub(crate) selections_max: usize,
-    pub(crate) memory: ResponseMemory,
+    pub(crate) memory: MemoryBudget,
 }
 
 /// The memory of the responses of a batch so far. They share the limit of one.
@@ -53,6 +55,9 @@ struct RequestCost {
     /// What an object counts for its selections that call no resolver.
     object_bytes: AtomicUsize,
     response: Arc<ResponseCost>,
+    /// The memory of the parsed query, and that of its variables.
+    parsed_bytes: OnceLock<(usize, usize)>,
+    memory: OnceLock<OperationMemory>,
 }
 
 /// The cost of the response that is being built.
@@ -66,9 +71,10 @@ struct ResponseCost {
 
 impl ExtensionFactory for CostLimits {
     fn create(&self) -> Arc<dyn Extension> {
-        let (object_bytes, bytes, is_query, exceeded) = Default::default();
+        let (object_bytes, parsed_bytes, memory, bytes, is_query, exceeded) = Default::default();
         let response = Arc::new(ResponseCost { bytes, share: self.memory.share(), is_query, exceeded });
-        Arc::new(RequestCost { selections_max: self.selections_max, object_bytes, response })
+        let selections_max = self.selections_max;
+        Arc::new(RequestCost { selections_max, object_bytes, response, parsed_bytes, memory })
     }
 }
 
@@ -86,21 +92,18 @@ impl Extension for RequestCost {
         let size = size.map_err(|text| ServerError::new(text, None))?;
         self.object_bytes.store(size.unresolved_max * FIELD_BYTES, Ordering::Relaxed);
         variable_definitions(document).try_for_each(|it| check_known(&it.var_type.node, context))?;
-        let is = |wanted| {
-            document.operations.iter().any(|(name, operation)| {
-                let is_chosen = chosen.is_none() || chosen.as_deref() == name.map(Name::as_str);
-                is_chosen && operation.node.ty == wanted
-            })
-        };
+        let is = |wanted| has_operation(document, chosen.as_deref(), wanted);
         self.response.is_query.store(is(OperationType::Query), Ordering::Relaxed);
-        let variable_bytes =
-            || variables.iter().map(|(name, value)| name.len() + memory_of(value)).sum::<usize>();
-        if is(OperationType::Subscription) && variable_bytes() + size.literal_bytes > SUBSCRIPTION_BYTES_MAX {
-            return Err(ServerError::new(
-                "the variables and literals are too large for a subscription",
-                None,
-            ));
+        let values = variables.iter().map(|(name, value)| name.len() + memory_of(value)).sum::<usize>();
+        if is(OperationType::Subscription) && values + size.literal_bytes > SUBSCRIPTION_BYTES_MAX {
+            let text = "the variables and literals are too large for a subscription";
+            return Err(ServerError::new(text, None));
         }
+        // No extension that is left has a meaning.
+        request.extensions.clear();
+        let query = query_bytes(&request.query) + size.literal_bytes;
+        let rest = values_bytes(variables.iter()) + chosen.map_or(0, |it| it.len());
+        self.parsed_bytes.get_or_init(|| (query, rest));
         next.run(context, request.variables(variables)).await
     }
 
@@ -109,6 +112,11 @@ impl Extension for RequestCost {
         context: &ExtensionContext<'_>,
         next: NextValidation<'_>,
     ) -> Result<ValidationResult, Vec<ServerError>> {
+        // The data of a request is not in the context of `prepare_request`.
+        let (query, variables) = self.parsed_bytes.get().copied().unwrap_or_default();
+        let memory = OperationMemory::take(context, query, variables);
+        let memory = memory.ok_or_else(|| vec![error(BUSY, RequestMemory::FULL)])?;
+        self.memory.get_or_init(|| memory);
         let shortened = |mut error: ServerError| {
             error.message.truncate(error.message.floor_char_boundary(ERROR_BYTES_MAX));
             error
@@ -194,14 +202,17 @@ impl ResponseCost {
     }
 
     fn error(&self) -> ServerError {
-        let (code, text) = match self.bytes.load(Ordering::Relaxed) > RESPONSE_BYTES_MAX {
-            true => (TOO_LARGE, "the response is too large: ask for fewer fields or items"),
-            false => (BUSY, "the server is building too many large responses: try again"),
-        };
-        let mut extensions = ErrorExtensionValues::default();
-        extensions.set("code", code);
-        ServerError { extensions: Some(extensions), ..ServerError::new(text, None) }
+        match self.bytes.load(Ordering::Relaxed) > RESPONSE_BYTES_MAX {
+            true => error(TOO_LARGE, "the response is too large: ask for fewer fields or items"),
+            false => error(BUSY, "the server is building too many large responses: try again"),
+        }
     }
+}
+
+fn error(code: &str, text: &str) -> ServerError {
+    let mut extensions = ErrorExtensionValues::default();
+    extensions.set("code", code);
+    ServerError { extensions: Some(extensions), ..ServerError::new(text, None) }
 }
 
 /// The library panics at a default value for a list of an unknown type.
@@ -230,7 +241,7 @@ mod tests {
     use super::*;
 
     /// Queries and mutations with a field `long` of a megabyte, and a field `short`.
-    fn schema(memory: &ResponseMemory) -> Schema {
+    fn schema(memory: &MemoryBudget) -> Schema {
         let field = |name, bytes| {
             Field::new(name, TypeRef::named(TypeRef::STRING), move |_| {
                 FieldFuture::from_value(Some("x".repeat(bytes).into()))
@@ -244,7 +255,7 @@ mod tests {
 
     #[tokio::test]
     async fn only_large_queries_fail_while_others_have_all_the_memory() {
-        let memory = ResponseMemory::default();
+        let memory = MemoryBudget::default();
         let (schema, others) = (schema(&memory), memory.share());
         let code = async |query: &str| {
             let error = schema.execute(query).await.errors.pop()?;
@@ -256,5 +267,21 @@ mod tests {
         drop(others);
         assert_eq!(code("{ long }").await, None);
         assert!(memory.share().grow_to(512 << 20), "all of it was given back");
+    }
+
+    #[tokio::test]
+    async fn a_large_query_does_not_run_while_other_requests_have_all_the_memory() {
+        let (schema, memory) = (schema(&MemoryBudget::default()), RequestMemory::default());
+        let code = async |comment: String| {
+            let mut request = Request::new(format!("mutation {{ short }} #{comment}")).into();
+            assert!(memory.admit(&mut request), "its text is small");
+            let error = schema.execute(request.into_single().unwrap()).await.errors.pop()?;
+            error.extensions?.get("code").cloned()
+        };
+        let others = memory.0.share();
+        assert!(others.grow_to(512 << 20));
+        assert_eq!((code("{".repeat(5_000)).await, code(String::new()).await), (Some(BUSY.into()), None));
+        drop(others);
+        assert_eq!(code("{".repeat(5_000)).await, None);
     }
 }

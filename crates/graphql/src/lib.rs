@@ -5,27 +5,29 @@
 //! (`subscriptions`). Each field calls its method through a [`Caller`](session::Caller), so that
 //! permissions, limits and metrics are the same as everywhere. Who answers it is up to the
 //! transport: an HTTP request, or a session for WebSockets (`socket`) and event streams.
-//! `request`, `query_shape`, `expansion`, `cost_limits` and `response_memory` bound what happens
-//! before any permission is checked.
+//! `request`, `query_shape`, `expansion`, `cost_limits`, `request_memory` and `memory_budget` bound
+//! what happens before any permission is checked.
 
 mod cost_limits;
 mod expansion;
+mod memory_budget;
 mod operations;
 mod options;
 mod persisted;
 mod query_shape;
 mod request;
-mod response_memory;
+mod request_memory;
 mod schema;
 mod socket;
 mod subscriptions;
 mod types;
 
 pub use async_graphql::dynamic::Schema;
-pub use async_graphql::{BatchRequest, Request, Response, parser};
+pub use async_graphql::{BatchRequest, Request, Response};
 pub use cost_limits::is_executed;
 pub use operations::has_lost_session;
 pub use options::GraphQlOptions;
-pub use request::{prepare, prepare_batch};
+pub use request::{may_mutate, prepare, prepare_batch};
+pub use request_memory::RequestMemory;
 pub use schema::build;
 pub use socket::{SUBPROTOCOL, serve_socket};

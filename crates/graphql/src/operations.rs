@@ -16,12 +16,16 @@ use serde::de::Error as _;
 use tokio::sync::Notify;
 
 use super::request::prepare;
-use session::{CompoundRequest, CompoundRequests, Link, MethodFailure};
+use super::request_memory::query_bytes;
+use session::{CompoundRequest, CompoundRequests, Link, MemoryCharge, MethodFailure};
 
 /// The most operations that run at the same time.
 const OPERATIONS_MAX: usize = 100;
 
-/// How often one that waits beyond that looks whether its socket is closed.
+/// The memory of parsed queries and mutations beyond which no further operation begins.
+const PARSED_BYTES_MAX: usize = 16 << 20;
+
+/// How often one that waits beyond these limits looks whether its socket is closed.
 const CLOSE_CHECK: Duration = Duration::from_millis(250);
 
 /// The limit for the ids of operations, which are kept and repeated in each result.
@@ -36,6 +40,7 @@ pub(crate) struct Operations {
     state: Mutex<State>,
     socket: Arc<Link>,
     requests: CompoundRequests,
+    memory: MemoryCharge,
     /// Notified when an operation ends, or turns out to be a subscription.
     changed: Notify,
 }
@@ -52,6 +57,8 @@ struct State {
 struct Operation {
     /// `None` for a subscription, which does not end by itself.
     request: Option<CompoundRequest>,
+    /// Its parsed message. A subscription has a lower limit, and is charged when it begins.
+    memory: MemoryCharge,
     is_mutation: bool,
     /// Whether its result was withheld, so that the client repeats it.
     is_interrupted: bool,
@@ -94,6 +101,7 @@ pub(crate) fn note_operation_type(context: &ResolverContext<'_>) {
             OperationType::Mutation => operation.is_mutation = true,
             OperationType::Subscription => {
                 operation.request = None;
+                operation.memory.set(0);
                 operations.changed.notify_one();
             }
         }
@@ -101,17 +109,20 @@ pub(crate) fn note_operation_type(context: &ResolverContext<'_>) {
 }
 
 impl Operations {
-    pub(crate) fn new(socket: Arc<Link>, requests: CompoundRequests) -> Arc<Self> {
-        Arc::new(Self { state: Mutex::default(), socket, requests, changed: Notify::new() })
+    pub(crate) fn new(socket: Arc<Link>, requests: CompoundRequests, memory: MemoryCharge) -> Arc<Self> {
+        Arc::new(Self { state: Mutex::default(), socket, requests, memory, changed: Notify::new() })
     }
 
-    /// Reads a message of the client; `None` if it is ignored. An operation beyond the limit waits
+    /// Reads a message of the client; `None` if it is ignored. An operation beyond a limit waits
     /// for the end of another (backpressure): a client sends all at once after a reconnect.
     pub(crate) async fn read(self: Arc<Self>, text: String) -> Option<serde_json::Result<ClientMessage>> {
         let (id, payload) = match protocol::parse_json(&text) {
             Ok(ClientMessage::Start { id, payload }) => (id, payload),
             other => return Some(other),
         };
+        let memory =
+            self.memory.another(protocol::parsed_size(text.as_bytes()) + query_bytes(&payload.query));
+        drop(text);
         while self.state.lock().is_full_for_now() {
             let _late = tokio::time::timeout(CLOSE_CHECK, self.changed.notified()).await;
             if !self.socket.is_open() {
@@ -121,8 +132,9 @@ impl Operations {
         }
         let (request, mut state) = (self.requests.begin()?, self.state.lock());
         let payload = payload.data(OperationHandle(Arc::clone(&self), id.clone()));
-        let admitted =
-            state.add(&id, request).and_then(|()| prepare(payload).map_err(|text| (INVALID_MESSAGE, text)));
+        let admitted = state
+            .add(&id, request, memory)
+            .and_then(|()| prepare(payload).map_err(|text| (INVALID_MESSAGE, text)));
         Some(admitted.map(|payload| ClientMessage::Start { id, payload }).map_err(|refusal| {
             state.refusal = Some(refusal);
             serde_json::Error::custom("refused")
@@ -170,12 +182,14 @@ impl Operations {
 
 impl State {
     fn is_full_for_now(&self) -> bool {
-        self.running.len() >= OPERATIONS_MAX && self.running.values().any(|it| it.request.is_some())
+        let bytes: usize = self.running.values().map(|it| it.memory.bytes()).sum();
+        (self.running.len() >= OPERATIONS_MAX || bytes > PARSED_BYTES_MAX)
+            && self.running.values().any(|it| it.request.is_some())
     }
 
     /// Adds an operation, or returns the code and the reason with which the socket is closed.
-    fn add(&mut self, id: &str, request: CompoundRequest) -> Result<(), (u16, String)> {
-        let operation = Operation { request: Some(request), ..Operation::default() };
+    fn add(&mut self, id: &str, request: CompoundRequest, memory: MemoryCharge) -> Result<(), (u16, String)> {
+        let operation = Operation { request: Some(request), memory, ..Operation::default() };
         if self.running.len() >= OPERATIONS_MAX {
             Err((INVALID_MESSAGE, format!("at most {OPERATIONS_MAX} operations run at the same time")))
         } else if id.len() > ID_BYTES_MAX {

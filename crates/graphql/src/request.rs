@@ -2,7 +2,9 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use async_graphql::Request;
+use async_graphql::parser::parse_query;
+use async_graphql::parser::types::{ExecutableDocument, OperationType};
+use async_graphql::{Name, Request};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
@@ -54,6 +56,16 @@ pub fn prepare(request: Request) -> Result<Request, String> {
 pub fn prepare_batch(requests: Vec<Request>) -> Result<Vec<Request>, String> {
     let bytes = BatchBytes::default();
     requests.into_iter().map(|request| prepare(request.data(bytes.clone()))).collect()
+}
+
+/// Whether the query of a prepared request has a mutation of this name, or without one any.
+pub fn may_mutate(query: &str, name: Option<&str>) -> bool {
+    parse_query(query).is_ok_and(|document| has_operation(&document, name, OperationType::Mutation))
+}
+
+pub(crate) fn has_operation(document: &ExecutableDocument, name: Option<&str>, of: OperationType) -> bool {
+    let mut operations = document.operations.iter();
+    operations.any(|(own, it)| it.node.ty == of && (name.is_none() || name == own.map(Name::as_str)))
 }
 
 /// How many bytes the results of a request have so far.

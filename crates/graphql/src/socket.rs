@@ -33,12 +33,14 @@ pub async fn serve_socket(
     connection: VirtualConnection,
     close_timeout: Duration,
 ) {
+    link.set_owner(connection.owner());
     let (caller, commands) = Caller::new();
     let (started, refused) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
-    let operations = Operations::new(Arc::clone(&link), connection.compound_requests());
+    let operations = Operations::new(Arc::clone(&link), connection.compound_requests(), connection.charge(0));
     let reader = Arc::clone(&operations);
     let mut data = Data::default();
     data.insert(caller.clone());
+    data.insert(connection.charge(0));
     let texts = stream::unfold(messages, async |messages| {
         // Between two requests, other clients of the thread go on.
         tokio::task::yield_now().await;

@@ -9,7 +9,7 @@ use actix_web::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_TYPE};
 use actix_web::http::{Method, StatusCode};
 use actix_web::web::{Bytes, Data, Payload, Query};
 use actix_web::{HttpRequest, HttpResponse};
-use futures_util::{StreamExt, stream};
+use futures_util::{FutureExt, StreamExt, stream};
 use serde::Deserialize;
 use tokio::time::timeout;
 
@@ -20,8 +20,7 @@ use crate::gateway::payload::{self, PayloadReadError};
 use crate::gateway::rest::{QUIET, begin_long_poll, disconnected};
 use crate::gateway::state::GatewayState;
 use crate::gateway::{other_protocol, validators};
-use ::graphql::parser::types::{ExecutableDocument, OperationType};
-use ::graphql::{BatchRequest, Request, Schema, parser, prepare, prepare_batch};
+use ::graphql::{BatchRequest, Request, RequestMemory, Schema, may_mutate, prepare, prepare_batch};
 use base::TimeSlice;
 use protocol::CloseCode;
 use session::{Caller, SessionCaller};
@@ -55,7 +54,7 @@ pub(super) async fn answer(request: HttpRequest, body: Payload, gateway: Data<Ga
         return format.refuse(StatusCode::SERVICE_UNAVAILABLE, "there is no schema: the log says why");
     };
     let limit = gateway.graphql.options.batch_max;
-    match read {
+    match read.and_then(|requests| admit(&gateway, requests)) {
         Err((status, text)) => format.refuse(status, &text),
         Ok(BatchRequest::Single(asked))
             if weight(EVENTS) > 0.0 && weight(EVENTS) >= weight("application/json") =>
@@ -116,18 +115,10 @@ fn from_query(query: &str) -> Read {
     // Checked first: not every query is safe to parse.
     let checked = check(BatchRequest::Single(request))?;
     // What changes something must not come from a link.
-    if checked.iter().any(has_mutation) {
+    if checked.iter().any(|it| may_mutate(&it.query, None)) {
         return Err((StatusCode::METHOD_NOT_ALLOWED, "mutations need POST".to_owned()));
     }
     Ok(checked)
-}
-
-fn has_mutation(checked: &Request) -> bool {
-    parser::parse_query(&checked.query).is_ok_and(|document| !only_reads(&document))
-}
-
-fn only_reads(document: &ExecutableDocument) -> bool {
-    document.operations.iter().all(|(_, operation)| operation.node.ty != OperationType::Mutation)
 }
 
 async fn from_body(request: &HttpRequest, body: Payload) -> Read {
@@ -139,7 +130,15 @@ async fn from_body(request: &HttpRequest, body: Payload) -> Read {
             "the content type must be application/json".to_owned(),
         ));
     }
-    let body = payload::read(request, body, BODY_BYTES_MAX).await.map_err(|error| match error {
+    let body = payload::read(request, body, BODY_BYTES_MAX).await.map_err(body_error)?;
+    let json: serde_json::Value = protocol::parse_json(&body).map_err(invalid)?;
+    check(serde_json::from_value(json).map_err(|_| {
+        invalid("the body must be {query, operationName?, variables?, extensions?}, or a list of them")
+    })?)
+}
+
+fn body_error(error: PayloadReadError) -> (StatusCode, String) {
+    match error {
         PayloadReadError::TooLong => {
             (StatusCode::PAYLOAD_TOO_LARGE, format!("a request has at most {BODY_BYTES_MAX} bytes"))
         }
@@ -150,11 +149,7 @@ async fn from_body(request: &HttpRequest, body: Payload) -> Read {
             (StatusCode::SERVICE_UNAVAILABLE, "too many requests are in flight".to_owned())
         }
         PayloadReadError::Broken(error) => invalid(error),
-    })?;
-    let json: serde_json::Value = protocol::parse_json(&body).map_err(invalid)?;
-    check(serde_json::from_value(json).map_err(|_| {
-        invalid("the body must be {query, operationName?, variables?, extensions?}, or a list of them")
-    })?)
+    }
 }
 
 /// Each request needs a query, or the hash of one.
@@ -168,6 +163,11 @@ fn check(requests: BatchRequest) -> Read {
         BatchRequest::Single(request) => BatchRequest::Single(prepare(request).map_err(invalid)?),
         BatchRequest::Batch(all) => BatchRequest::Batch(prepare_batch(all).map_err(invalid)?),
     })
+}
+
+fn admit(gateway: &GatewayState, mut requests: BatchRequest) -> Read {
+    let fits = gateway.graphql.requests.admit(&mut requests);
+    fits.then_some(requests).ok_or_else(|| (StatusCode::SERVICE_UNAVAILABLE, RequestMemory::FULL.to_owned()))
 }
 
 /// Streams the results of a subscription: `next` for each, `complete` at the end.
@@ -191,15 +191,20 @@ async fn events(
             }
         };
     let (caller, commands) = Caller::new();
+    // A client repeats an operation that gets no `complete`, which is unsafe for a mutation.
+    let may_repeat = !may_mutate(&request.query, request.operation_name.as_deref());
+    let results = schema.execute_stream(request.data(caller).data(connection.charge(0)));
+    let serving = match may_repeat {
+        true => other_protocol::serve_stream(http, connection, commands).left_future(),
+        false => SessionCaller::run(connection, commands).right_future(),
+    };
     let restarts = Rc::new(Cell::new(false));
     let restart = Rc::clone(&restarts);
     actix_rt::spawn(async move {
-        let end = SessionCaller::run(connection, commands).await;
-        restart.set(end.is_some_and(|end| end.code == CloseCode::Restart.code()));
+        let codes = [CloseCode::Restart.code(), CloseCode::TryAgainLater.code()];
+        restart.set(serving.await.is_some_and(|end| codes.contains(&end.code)));
     });
-    // A client repeats an operation that gets no `complete`, which is unsafe for a mutation.
-    let may_repeat = !has_mutation(&request);
-    let results = schema.execute_stream(request.data(caller)).map(move |result| {
+    let results = results.map(move |result| {
         let is_interrupted = may_repeat && restarts.get() && ::graphql::has_lost_session(&result);
         let result = serde_json::to_string(&result).unwrap_or_default();
         (!is_interrupted).then(|| format!("event: next\ndata: {result}\n\n"))

@@ -6,6 +6,7 @@ use helios::client::{Client, ClientOptions, ConnectError};
 use helios::config::Config;
 use helios::testing::{MockStarling, TestServer};
 
+use crate::raw::{RawSocket, handshake};
 use crate::wait::until;
 
 fn limited(configure: impl FnOnce(&mut Config)) -> TestServer {
@@ -72,6 +73,22 @@ async fn one_address_takes_no_more_than_its_share() {
     drop(peer);
     until("the place is free", || server.starlings().count() == 0).await;
     server.peer().await;
+}
+
+#[tokio::test]
+async fn one_address_leaves_the_last_connections_to_others() {
+    let server = limited(|config| {
+        config.connections.max = 32;
+        config.gateway.trusted_proxies = vec!["127.0.0.1".parse().unwrap()];
+    });
+    let from = |address: &str| handshake("/ws", &format!("X-Forwarded-For: {address}\r\n"));
+    let mut sockets = Vec::new();
+    for _ in 0..30 {
+        sockets.push(RawSocket::open_with(server.address(), &from("10.0.0.1"), &[]).await);
+    }
+    let answer = RawSocket::refused(server.address(), &from("10.0.0.1")).await;
+    assert!(answer.starts_with("HTTP/1.1 429"), "{answer}");
+    sockets.push(RawSocket::open_with(server.address(), &from("10.0.0.2"), &[]).await);
 }
 
 #[tokio::test]

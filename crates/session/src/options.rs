@@ -9,7 +9,8 @@ use base::{AllowedOrigins, ByteSize, DurationOption, SAME_ORIGIN};
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ConnectionOptions {
-    /// Maximum number of connections. Further ones are refused with 503.
+    /// Maximum number of connections. Further ones are refused with 503. The last sixteenth is
+    /// reserved for loopback and for addresses with less than a thousandth; others get a 429.
     pub max: usize,
     /// Maximum number of connections from one address; 0 means no limit. Further ones get a 429.
     pub max_per_address: usize,

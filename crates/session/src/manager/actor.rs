@@ -1,6 +1,7 @@
 //! The actor that admits connections and ends sessions whose peers do not reconnect. It handles one
 //! admission at a time, so the limits are exact.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -10,12 +11,17 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use super::AdmissionError;
 use super::messages::Admit;
 use super::slots::{ConnectionSlot, ConnectionSlots};
+use crate::ConnectionOptions;
 use crate::resume_timeouts::TICK;
 use crate::shared::{DrainPhase, ServerState};
 use base::TokenBucket;
 
 /// The capacity of the mailbox. Senders wait while it is full.
 const MAILBOX: usize = 1024;
+
+/// The last part of `connections.max` is reserved for addresses that have less than a small part.
+const RESERVE_DIVISOR: usize = 16;
+const FEW_DIVISOR: usize = 1_000;
 
 /// Admits connections, and ends sessions whose peers do not reconnect in time.
 #[derive(Debug)]
@@ -42,8 +48,9 @@ impl StarlingsManager {
         if slots.count() >= options.max {
             return Err(AdmissionError::Full);
         }
-        let limit = options.max_per_address;
-        if limit > 0 && order.address.is_some_and(|address| slots.count_of_address(address) >= limit) {
+        let has_too_many =
+            |address| slots.count_of_address(address) >= address_limit(address, slots.count(), &options);
+        if order.address.is_some_and(has_too_many) {
             return Err(AdmissionError::Address);
         }
         let per_second = options.per_second;
@@ -54,7 +61,7 @@ impl StarlingsManager {
             let (_, bucket) = self.rate.get_or_insert_with(new);
             bucket.take(now_ms).map_err(|retry_after_ms| AdmissionError::Rate { retry_after_ms })?;
         }
-        Ok(slots.take(order.address.filter(|_| limit > 0)))
+        Ok(slots.take(order.address))
     }
 
     /// Ends the sessions whose peers have not reconnected in time.
@@ -90,5 +97,16 @@ impl Handler<Admit> for StarlingsManager {
 
     fn handle(&mut self, order: Admit, _: &mut Context<Self>) -> Self::Result {
         MessageResult(self.admit(&order))
+    }
+}
+
+/// How many connections an address may have while the server has `count`.
+fn address_limit(address: IpAddr, count: usize, options: &ConnectionOptions) -> usize {
+    let limit = Some(options.max_per_address).filter(|limit| *limit > 0).unwrap_or(usize::MAX);
+    // A local proxy has the connections of all clients. The network of `::1` is `::`.
+    let is_local = address.is_loopback() || address.is_unspecified();
+    match is_local || count < options.max - options.max / RESERVE_DIVISOR {
+        true => limit,
+        false => limit.min(options.max.div_ceil(FEW_DIVISOR)),
     }
 }

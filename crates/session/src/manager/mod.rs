@@ -37,7 +37,7 @@ pub enum AdmissionError {
     /// `connections.max` is reached.
     #[error("the server has reached its maximum number of connections; try again later")]
     Full,
-    /// `connections.max_per_address` is reached.
+    /// `connections.max_per_address` is reached, or the rest of `connections.max` is for others.
     #[error("there are too many connections from your address")]
     Address,
     /// `connections.per_second` is exceeded.

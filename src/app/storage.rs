@@ -140,7 +140,7 @@ async fn open_accounts(
                     "cannot look up the administrator: continuing with the existing accounts"
                 );
             }
-            Err(error @ AccountError::Limit(_)) => {
+            Err(error @ (AccountError::Limit(_) | AccountError::DiskNearlyFull(_))) => {
                 tracing::error!(%error, "cannot create the administrator: continuing with the existing accounts");
             }
             Err(error) => return Err(OpenAccountsError::Admin(error).into()),

@@ -209,6 +209,7 @@ fn only_administrators_write_audit_records_into_the_rest_of_the_reserve() {
     let register = || cluster.http(0, "POST /api/v1/rpc/auth:register", "", &account).unwrap();
     let (status, answer) = register();
     assert!(status == 507 && answer.to_string().contains("nearly out of disk space"), "{answer}");
+    assert_eq!(answer["error"]["code"], "DISK_FULL");
     cluster.members.iter().for_each(|member| fs::remove_file(small_disk(member).join("ballast")).unwrap());
     wait_for("there is room", || (register().0 == 200).then_some(()));
 }

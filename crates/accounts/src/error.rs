@@ -3,7 +3,7 @@
 use thiserror::Error;
 
 use identity::AccountError;
-use store::StoreError;
+use store::{CommandError, StoreError};
 
 /// Why the token keys cannot be read or changed.
 #[derive(Debug, Error)]
@@ -33,6 +33,9 @@ impl From<StoreFailure> for AccountError {
     fn from(StoreFailure(error): StoreFailure) -> Self {
         match error {
             StoreError::DiskFull(_) => Self::DiskFull,
+            StoreError::Refused(full @ CommandError::DiskNearlyFull) => {
+                Self::DiskNearlyFull(full.to_string())
+            }
             StoreError::OutcomeUnknown => Self::OutcomeUnknown,
             StoreError::Refused(refusal) => Self::Limit(refusal.to_string()),
             other => Self::Store(Box::new(other)),

@@ -95,6 +95,9 @@ pub enum AccountError {
     /// The disk is full.
     #[error("the disk is full")]
     DiskFull,
+    /// The rest of the disks of a cluster is reserved. The text says what to do.
+    #[error("{0}")]
+    DiskNearlyFull(String),
     /// The disk has failed or the leader has changed before the change was confirmed.
     #[error("the outcome is unknown: the change may have been made")]
     OutcomeUnknown,

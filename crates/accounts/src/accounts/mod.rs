@@ -38,6 +38,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::{oneshot, watch};
 
+use crate::error::StoreFailure;
 pub(crate) use administrator::is_administrator;
 pub use authorization::Requirement;
 pub use error::OpenAccountsError;
@@ -57,7 +58,7 @@ use self::throttle::LoginThrottle;
 use super::KeyRing;
 use super::audit::{AuditCaller, AuditEntry, AuditLog};
 use identity::Principal;
-use store::{AtomicCommit, Command, CommitOutcome, Store, View};
+use store::{AtomicCommit, Command, CommitOutcome, Store, StoreError, View};
 
 /// The accounts of a server. Clones share them.
 #[derive(Clone, Debug)]
@@ -99,6 +100,7 @@ impl Accounts {
             // Existing users can continue; the roles are written at the next start.
             Err(
                 error @ (AccountError::DiskFull
+                | AccountError::DiskNearlyFull(_)
                 | AccountError::OutcomeUnknown
                 | AccountError::Store(_)
                 | AccountError::Limit(_)),
@@ -204,7 +206,7 @@ impl Accounts {
             CommitOutcome::Conflict { .. } => {
                 Err(AccountError::Conflict("another process writes to the audit log"))
             }
-            CommitOutcome::Refused { refusal, .. } => Err(AccountError::Limit(refusal.to_string())),
+            CommitOutcome::Refused { refusal, .. } => Err(StoreFailure(StoreError::Refused(refusal)).into()),
         }
     }
 }

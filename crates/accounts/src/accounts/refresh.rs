@@ -13,7 +13,7 @@ use crate::error::StoreFailure;
 use base::{UserId, network};
 use identity::TokenError;
 use identity::{AccountError, AuthenticationError};
-use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, Expiry, View};
+use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, Expiry, StoreError, View};
 
 /// How often a refresh is tried if concurrent changes conflict.
 const TRIES: usize = 8;
@@ -105,7 +105,7 @@ impl Accounts {
                 // A concurrent refresh or a change of the user was faster: try again.
                 CommitOutcome::Conflict { .. } => {}
                 CommitOutcome::Refused { refusal, .. } => {
-                    return Err(AccountError::Limit(refusal.to_string()));
+                    return Err(StoreFailure(StoreError::Refused(refusal)).into());
                 }
             }
         }

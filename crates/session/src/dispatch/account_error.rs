@@ -38,6 +38,7 @@ impl From<AccountError> for MethodError {
             }
             AccountError::Busy => ErrorCode::MethodBusy.into(),
             AccountError::DiskFull => ErrorCode::DiskFull.into(),
+            AccountError::DiskNearlyFull(_) => Self::of(ErrorCode::DiskFull, text),
             AccountError::OutcomeUnknown => ErrorCode::RequestInterrupted.into(),
             AccountError::Store(_) => ErrorCode::StoreUnavailable.into(),
             AccountError::Limit(_) => Self::of(ErrorCode::QuotaExceeded, text),

@@ -90,6 +90,24 @@ async fn what_anonymous_clients_leave_on_the_server_takes_memory_like_its_text()
     assert!(grown < 200, "{grown} MiB for 6 MiB of text");
 }
 
+#[cfg(feature = "jemalloc")]
+#[tokio::test]
+async fn the_memory_of_one_parsed_message_is_reused_for_the_next() {
+    let directory = tempfile::tempdir().unwrap();
+    // No page is given back, however slow the test is.
+    let server =
+        Server::start_with(directory.path(), &[MEASURED[0], ("_RJEM_MALLOC_CONF", "dirty_decay_ms:-1")]);
+    let value = json!({ "name": "a", "value": vec![json!({ "": 0 }); 9_000] });
+    let (before, mut kept) = (server.resident_bytes(), Vec::new());
+    for _ in 0..60 {
+        let mut session = MockStarling::connect(&server.url).await;
+        session.request("starling:set", value.clone()).await.unwrap();
+        kept.push(session);
+    }
+    let grown = server.resident_bytes().saturating_sub(before) >> 20;
+    assert!(grown < 120, "{grown} MiB for 4 MiB of text");
+}
+
 #[tokio::test]
 async fn research_bounds_its_findings_and_its_pages() {
     let server = TestServer::start();

@@ -47,8 +47,12 @@ pub(crate) struct CostLimits {
 }
 
 /// The memory of the responses of a batch so far. They share the limit of one.
-#[derive(Clone, Default)]
-pub(crate) struct BatchBytes(Arc<AtomicUsize>);
+#[derive(Default)]
+pub(crate) struct BatchMemory {
+    bytes: AtomicUsize,
+    /// Counts them between two requests, while other connections are served.
+    share: OnceLock<MemoryShare>,
+}
 
 struct RequestCost {
     selections_max: usize,
@@ -148,12 +152,17 @@ impl Extension for RequestCost {
         name: Option<&str>,
         next: NextExecute<'_>,
     ) -> Response {
-        let batch = context.data_opt::<BatchBytes>().map(|bytes| &bytes.0);
-        let before = batch.map_or(0, |bytes| bytes.load(Ordering::Relaxed));
-        self.response.bytes.store(before, Ordering::Relaxed);
+        let batch = context.data_opt::<Arc<BatchMemory>>();
+        let batch = batch.map(|it| (&it.bytes, it.share.get_or_init(|| self.response.share.another())));
+        if let Some((bytes, share)) = batch {
+            self.response.bytes.store(bytes.load(Ordering::Relaxed), Ordering::Relaxed);
+            share.release();
+        }
         let response = self.response.limit(next.run(context, name)).await;
-        if let Some(batch) = batch {
-            batch.store(self.response.bytes.load(Ordering::Relaxed), Ordering::Relaxed);
+        if let Some((bytes, share)) = batch {
+            let total = self.response.bytes.load(Ordering::Relaxed);
+            bytes.store(total, Ordering::Relaxed);
+            share.grow_to(total);
         }
         response.unwrap_or_else(|error| Response::from_errors(vec![error]))
     }
@@ -283,5 +292,16 @@ mod tests {
         assert_eq!((code("{".repeat(5_000)).await, code(String::new()).await), (Some(BUSY.into()), None));
         drop(others);
         assert_eq!(code("{".repeat(5_000)).await, None);
+    }
+
+    #[tokio::test]
+    async fn the_responses_of_a_batch_count_until_its_last_request_is_done() {
+        let memory = MemoryBudget::default();
+        let (schema, is_free) = (schema(&memory), || memory.share().grow_to(512 << 20));
+        let batch = crate::prepare_batch(vec!["{ long }".into(), "{ short }".into()]).unwrap();
+        for (request, is_last) in batch.into_iter().zip([false, true]) {
+            assert!(schema.execute(request).await.is_ok());
+            assert_eq!(is_free(), is_last);
+        }
     }
 }

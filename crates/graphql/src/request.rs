@@ -1,5 +1,6 @@
 //! What each request passes before it is executed, whichever way it has come.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use async_graphql::parser::parse_query;
@@ -8,7 +9,7 @@ use async_graphql::{Name, Request};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::cost_limits::BatchBytes;
+use super::cost_limits::BatchMemory;
 use super::query_shape::QueryShape;
 use session::MethodFailure;
 
@@ -54,8 +55,8 @@ pub fn prepare(request: Request) -> Result<Request, String> {
 /// # Errors
 /// As [`prepare`].
 pub fn prepare_batch(requests: Vec<Request>) -> Result<Vec<Request>, String> {
-    let bytes = BatchBytes::default();
-    requests.into_iter().map(|request| prepare(request.data(bytes.clone()))).collect()
+    let memory = Arc::<BatchMemory>::default();
+    requests.into_iter().map(|request| prepare(request.data(Arc::clone(&memory)))).collect()
 }
 
 /// Whether the query of a prepared request has a mutation of this name, or without one any.

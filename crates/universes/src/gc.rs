@@ -126,16 +126,16 @@ impl Marks<'_> {
         retention: &RetentionPolicy,
         now_ms: u64,
     ) -> Result<(), UniverseError> {
-        let young = now_ms.saturating_sub(retention.younger_than_ms);
+        let is_young = |at_ms| now_ms.saturating_sub(at_ms) < retention.younger_than_ms;
         for universe in table.from(0) {
             self.tree(universe.head.root)?;
             universe.head.keys_base.map_or(Ok(()), |id| self.tree(id))?;
         }
         let heads = table.from(0).map(|universe| universe.head.commit);
-        self.histories(heads, retention.commits.unwrap_or(usize::MAX), young)?;
+        self.histories(heads, retention.commits.unwrap_or(usize::MAX), is_young)?;
         // Without a limit for universes, the history of tags is kept too.
         let commits = retention.commits.map_or(usize::MAX, |_| 1);
-        self.histories(table.tags().values().copied(), commits, u64::MAX)
+        self.histories(table.tags().values().copied(), commits, |_| false)
     }
 
     /// Marks the latest and the young commits of histories, with their states.
@@ -143,7 +143,7 @@ impl Marks<'_> {
         &mut self,
         heads: impl Iterator<Item = ContentId>,
         commits: usize,
-        young: u64,
+        is_young: impl Fn(u64) -> bool,
     ) -> Result<(), UniverseError> {
         // Breadth first from all heads at once: the shortest path to a commit determines its
         // position, and what forks share is read once.
@@ -164,7 +164,7 @@ impl Marks<'_> {
                 continue;
             };
             // The last commit is always kept, even with a limit of 0.
-            if place >= commits.max(1) && commit.at < young {
+            if place >= commits.max(1) && !is_young(commit.at) {
                 self.cut.insert(id);
                 continue;
             }

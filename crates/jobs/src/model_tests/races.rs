@@ -31,11 +31,12 @@ async fn a_registration_that_was_overtaken_does_not_replace_the_later_one() {
         let (worker, session) = ("w".into(), Some(StarlingId::generate()));
         queue.register_worker(WorkerRegistration { worker, concurrency, session, ..Default::default() })
     };
+    // The store is blocked until the earlier registration waits for it.
+    let (unblock, blocked) = std::sync::mpsc::channel::<()>();
+    assert!(queue.transact(move |_| Ok(blocked.recv())).now_or_never().is_none());
     let mut earlier = Box::pin(register(1));
-    // Again if the store was faster than this thread.
-    while earlier.as_mut().now_or_never().is_some() {
-        earlier = Box::pin(register(1));
-    }
+    assert!(earlier.as_mut().now_or_never().is_none());
+    drop(unblock);
     let _later = register(2).await.unwrap();
     assert!(matches!(earlier.await, Err(QueueError::WorkerSuperseded(_))));
     assert_eq!(queue.workers()[0].concurrency, 2);

@@ -33,19 +33,19 @@ async fn within_the_limit_after(server: &TestServer, action: &str) {
 }
 
 /// A connection from this address that has sent the first fragment of a message.
-async fn incomplete(server: &TestServer, address: &str, bytes: usize) -> RawSocket {
+pub(crate) async fn incomplete(server: &str, address: &str, bytes: usize) -> RawSocket {
     let head = handshake("/ws", &format!("X-Forwarded-For: {address}\r\n"));
-    RawSocket::open_with(server.address(), &head, &frame(0x02, &vec![0; bytes])).await
+    RawSocket::open_with(server, &head, &frame(0x02, &vec![0; bytes])).await
 }
 
 #[tokio::test]
 async fn the_address_with_the_most_loses_connections_although_another_has_a_larger_one() {
     let server = server();
-    let mut honest = incomplete(&server, "10.0.0.1", 400_000).await;
-    let mut largest = incomplete(&server, "10.0.0.2", 200_000).await;
+    let mut honest = incomplete(server.address(), "10.0.0.1", 400_000).await;
+    let mut largest = incomplete(server.address(), "10.0.0.2", 200_000).await;
     let mut crowd = Vec::new();
     for _ in 0..20 {
-        crowd.push(incomplete(&server, "10.0.0.2", 100_000).await);
+        crowd.push(incomplete(server.address(), "10.0.0.2", 100_000).await);
     }
     assert_eq!(largest.frame().await.unwrap().payload[..2], 1013_u16.to_be_bytes());
     // None of them answers the close frame.
@@ -79,7 +79,7 @@ async fn a_client_that_needs_trimmed_messages_is_told() {
     let mut peer = MockStarling::connect(server.ws_url()).await;
     let starling = server.starlings().filter(|_| true).pop().unwrap();
     starling.notify("news", &"x".repeat(700_000)).unwrap();
-    let _other = incomplete(&server, "10.0.0.2", 500_000).await;
+    let _other = incomplete(server.address(), "10.0.0.2", 500_000).await;
     within_the_limit_after(&server, "trim").await;
     peer.cut();
     let resumed = peer.resume().await;

@@ -14,7 +14,7 @@ use crate::http::agent;
 use crate::wait::PATIENCE;
 
 /// With one thread, eight subscribers are enough for a multicast group.
-const NEWS: &str = "
+pub(crate) const NEWS: &str = "
 gateway.workers = 1
 [connections]
 outbox_bytes_max = \"256KiB\"
@@ -47,7 +47,7 @@ impl Cluster {
     }
 }
 
-async fn subscribers(url: &str, count: usize) -> Vec<MockStarling> {
+pub(crate) async fn subscribers(url: &str, count: usize) -> Vec<MockStarling> {
     let mut subscribers = Vec::new();
     for _ in 0..count {
         let mut subscriber = MockStarling::connect(url).await;

@@ -46,6 +46,7 @@ mod cluster_disks;
 mod cluster_drift;
 mod cluster_embedded;
 mod cluster_events;
+mod cluster_eviction;
 mod cluster_faults;
 mod cluster_follower_drain;
 mod cluster_handover;

@@ -122,15 +122,17 @@ impl Relay {
 
     /// Keeps a link to the leader open, and notes for [`Administrator::lacks_link`] when it cannot.
     /// The leader opens the connections of Raft, so they say nothing about this direction.
+    /// `memory_max` returns the bytes that may wait there for slow subscribers.
     ///
     /// [`Administrator::lacks_link`]: crate::Administrator::lacks_link
-    pub async fn keep_link(&self) -> Infallible {
+    pub async fn keep_link(&self, memory_max: impl Fn() -> usize) -> Infallible {
         loop {
             let leader_changed = self.leader_changed();
             let check = async {
                 let mut linked_at = Instant::now();
                 loop {
-                    if matches!(timeout(LEADER_WAIT, self.link()).await, Ok(Ok(_))) {
+                    if let Ok(Ok(link)) = timeout(LEADER_WAIT, self.link()).await {
+                        link.inspect(|link| link.limit_backlog(memory_max()));
                         linked_at = Instant::now();
                     }
                     // A leader that has died is replaced by then.

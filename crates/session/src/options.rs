@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::memory::limit_or_quarter;
 use base::{AllowedOrigins, ByteSize, DurationOption, SAME_ORIGIN};
 
 /// WebSocket connections.
@@ -94,6 +95,11 @@ impl Default for ConnectionOptions {
 }
 
 impl ConnectionOptions {
+    /// The bytes of `memory_max` on this machine.
+    pub fn memory_limit(&self) -> usize {
+        limit_or_quarter(self.memory_max)
+    }
+
     /// Checks the values. Returns each problem with the name of its option.
     pub fn problems(&self) -> Vec<(&'static str, String)> {
         let mut problems = Vec::new();

@@ -108,7 +108,7 @@ impl Supervisor {
         let (relay, store) = (self.node.relay(), self.node.store());
         let _reserve = DescriptorReserve::for_threads(self.threads_of_leader());
         let (clients, open) = self.forward_clients(arriving)?;
-        let mut link = pin!(relay.keep_link());
+        let mut link = pin!(relay.keep_link(|| self.config.own().connections.memory_limit()));
         loop {
             tokio::select! {
                 never = &mut link => match never {},

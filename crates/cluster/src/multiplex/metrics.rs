@@ -16,6 +16,7 @@ pub(crate) struct LinkMetrics {
     pub(super) received_bytes: IntCounter,
     pub(super) retransmitted_bytes: IntCounter,
     pub(super) deduplicated_bytes: IntCounter,
+    pub(super) evictions: IntCounter,
 }
 
 impl MetricGroup for LinkMetrics {
@@ -44,6 +45,11 @@ impl MetricGroup for LinkMetrics {
                 of,
                 "helios_link_deduplicated_bytes_total",
                 "Bytes for clients that the other node had already",
+            ),
+            evictions: counter(
+                of,
+                "helios_link_evictions_total",
+                "Slow subscribers that this follower has disconnected because of connections.memory_max",
             ),
         }
     }

@@ -7,6 +7,7 @@
 //! streams, and their clients resume their sessions.
 
 mod driver;
+mod eviction;
 mod frame;
 mod group_inbox;
 mod group_table;
@@ -61,6 +62,11 @@ impl MultiplexedLink {
     /// On the leader: makes use of that.
     pub(crate) fn deepen_sent(&self) {
         self.0.lock().sent.deepen();
+    }
+
+    /// On a follower: limits the memory of what members of groups have not read.
+    pub(crate) fn limit_backlog(&self, bytes_max: usize) {
+        self.0.lock().backlog.bytes_max = Some(bytes_max);
     }
 
     /// Whether it has ended.

@@ -9,6 +9,7 @@ use std::task::{Poll, Waker};
 use bytes::Bytes;
 use foldhash::fast::RandomState;
 
+use super::eviction::GroupBacklog;
 use super::frame::{CHUNK_BYTES_MAX, FIRST_GROUP, LinkFrame, StreamId};
 use super::group_inbox::GroupInbox;
 use super::group_table::GroupTable;
@@ -34,6 +35,7 @@ pub(super) struct Multiplexer {
     /// The multicast groups that this end sends to, and those that it receives for.
     pub(super) groups: GroupTable,
     pub(super) inbox: GroupInbox,
+    pub(super) backlog: GroupBacklog,
     /// Frames that wait for the link, and the task that writes them.
     output: Vec<u8>,
     sender: Option<Waker>,
@@ -64,12 +66,13 @@ pub(super) enum LinkPhase {
 impl Multiplexer {
     pub(super) fn new(metrics: Arc<LinkMetrics>) -> Self {
         let (sent, received, readable, groups, inbox) = Default::default();
-        let (streams, output, wakers) = Default::default();
+        let (streams, backlog, output, wakers) = Default::default();
         Self {
             streams,
             last_id: 0,
             groups,
             inbox,
+            backlog,
             output,
             sender: None,
             blocked: Vec::new(),

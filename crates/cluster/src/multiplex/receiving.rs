@@ -117,7 +117,7 @@ impl Multiplexer {
         }
     }
 
-    fn advance(&mut self, id: StreamId, phase: PeerPhase) {
+    pub(super) fn advance(&mut self, id: StreamId, phase: PeerPhase) {
         if let Some(stream) = self.streams.get_mut(&id) {
             stream.peer = stream.peer.max(phase);
             self.wakers.extend(stream.reader.take().into_iter().chain(stream.writer.take()));

@@ -35,6 +35,8 @@ pub(super) struct StreamState {
     multicast_bytes: usize,
     /// Since when they exceed a window.
     behind_since: Option<Instant>,
+    /// When it got the first chunk of a group since it last had nothing to read.
+    pub(super) backlog_since: Option<Instant>,
     /// Whether the reader has fallen behind by more than a burst, and has not caught up yet.
     congested: bool,
     /// The same, as the other end has reported it.
@@ -91,6 +93,7 @@ impl StreamState {
     /// Keeps a chunk of a group for the reader. Returns whether the stream has become congested.
     pub(super) fn receive_multicast(&mut self, chunk: &Bytes, now: Instant) -> bool {
         self.multicast_bytes += CHUNK_COST + chunk.len();
+        self.backlog_since.get_or_insert(now);
         self.unread.push_back(chunk.clone());
         self.multicast_bytes > WINDOW_BYTES
             && (now - *self.behind_since.get_or_insert(now) > BURST || self.multicast_bytes > BURST_BYTES)
@@ -120,8 +123,9 @@ impl StreamState {
         self.multicast_bytes -= of_groups;
         self.behind_since.take_if(|_| self.multicast_bytes <= WINDOW_BYTES);
         self.read_bytes += read - of_groups;
-        // An idle stream keeps no room for a burst.
         if self.unread.is_empty() {
+            self.backlog_since = None;
+            // An idle stream keeps no room for a burst.
             self.unread.shrink_to(8);
         }
         (self.read_bytes >= WINDOW_BYTES / 2).then(|| {

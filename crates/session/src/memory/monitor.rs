@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use foldhash::{HashMap, HashSet};
 use tracing::warn;
 
-use super::{Footprint, FrameBuffer, MemoryHolder, UNCOUNTED_BYTES, limit_or_quarter, victims};
+use super::{Footprint, FrameBuffer, MemoryHolder, UNCOUNTED_BYTES, victims};
 use crate::ConnectionMetrics;
 use crate::shared::ServerState;
-use base::{ByteSize, TimeSlice};
+use base::TimeSlice;
 
 /// The pause between two measurements is the time in which traffic at this rate reaches the limit.
 const BYTES_PER_MS: usize = 2 << 20;
@@ -48,9 +48,8 @@ impl MemoryMonitor {
     }
 
     async fn run(mut self, shared: Weak<ServerState>) {
-        let (default, mut known) = (limit_or_quarter(ByteSize(0)), Vec::new());
-        while let Some(option) = shared.upgrade().map(|shared| shared.options.get().memory_max.0) {
-            let limit = if option == 0 { default } else { option };
+        let mut known = Vec::new();
+        while let Some(limit) = shared.upgrade().map(|shared| shared.options.get().memory_limit()) {
             let (footprints, work) = self.measure(known).await;
             let total: usize = footprints.iter().map(|it| it.bytes).sum();
             self.metrics.memory_bytes.set(total as i64);

@@ -62,7 +62,10 @@ async fn a_client_that_does_not_acknowledge_loses_its_replay_buffer_and_stays_co
     let mut peers = Vec::new();
     for _ in 0..3 {
         let mut peer = MockStarling::connect(server.ws_url()).await;
-        peer.request("demo:echo", "x".repeat(400_000).into()).await.unwrap();
+        // In small parts: a connection that mostly holds a running request is closed.
+        for _ in 0..20 {
+            peer.request("demo:echo", "x".repeat(20_000).into()).await.unwrap();
+        }
         peers.push(peer);
     }
     within_the_limit_after(&server, "trim").await;
@@ -140,7 +143,13 @@ async fn clients_that_stop_polling_are_evicted() {
     until("two are left", || server.starlings().count() <= 2).await;
     let mut closed = 0;
     for path in &paths {
-        closed += usize::from(http::get(&server, path).await.2 == "1");
+        // Whoever is still there answers this. The others may get their last packets first.
+        drop(http::agent().post(format!("{}{path}", server.http_url())).send(r#"422["demo:echo",0]"#));
+        let is_closed = found("it is answered or closed", async || {
+            let body = http::get(&server, path).await.2;
+            (body == "1" || body.contains("432[")).then(|| body == "1")
+        });
+        closed += usize::from(is_closed.await);
     }
     assert!((1..4).contains(&closed), "{closed}");
 }

@@ -56,7 +56,7 @@ impl NodeConfig {
             self.own.set(read);
             return tracing::info!(
                 changed = live.join(", "),
-                "this node follows: its options count on its read port and when it leads, unless a leader has changed them"
+                "this node follows: its options count on its read port, for the memory of its slow subscribers, and when it leads, unless a leader has changed them"
             );
         }
         own.telemetry.log_level = read.telemetry.log_level;

@@ -5,15 +5,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
+use tokio::time::Instant;
 
 use super::multiplexer::Multiplexer;
-use super::stream_state::PeerPhase;
+use super::stream_state::{BURST, PeerPhase, UnreadChunk};
 
-/// The memory of the chunks that members of groups have not read. Each counts once.
+/// The memory of the chunks that members of groups have not read. Each counts once for a group.
 #[derive(Debug, Default)]
 pub(super) struct GroupBacklog {
     bytes: Arc<AtomicUsize>,
     pub(super) bytes_max: Option<usize>,
+    /// What has arrived since the last check, with its places in the queues of the members.
+    unchecked_bytes: usize,
 }
 
 struct CountedChunk {
@@ -23,13 +26,20 @@ struct CountedChunk {
 
 impl GroupBacklog {
     /// Counts a chunk until its last clone is dropped.
-    pub(super) fn count(&self, chunk: Bytes) -> Bytes {
+    pub(super) fn count(&mut self, chunk: Bytes, members: usize) -> Bytes {
+        let bytes = chunk.len() + members * size_of::<UnreadChunk>();
+        self.unchecked_bytes = self.unchecked_bytes.saturating_add(bytes);
         self.bytes.fetch_add(chunk.len(), Ordering::Relaxed);
         Bytes::from_owner(CountedChunk { chunk, total: Arc::clone(&self.bytes) })
     }
 
     pub(super) fn bytes(&self) -> usize {
         self.bytes.load(Ordering::Relaxed)
+    }
+
+    /// The limit, each time that an eighth of it has arrived: a check visits all streams.
+    fn limit_if_due(&mut self) -> Option<usize> {
+        self.bytes_max.filter(|max| self.unchecked_bytes >= max / 8).inspect(|_| self.unchecked_bytes = 0)
     }
 }
 
@@ -46,28 +56,34 @@ impl Drop for CountedChunk {
 }
 
 impl Multiplexer {
-    /// Above the limit, resets the streams that have been behind for the longest time.
-    pub(super) fn evict_slow_readers(&mut self) {
-        let Some(bytes_max) = self.backlog.bytes_max.filter(|max| self.backlog.bytes() > *max) else {
-            return;
-        };
-        tracing::warn!(
-            bytes_max,
-            "slow subscribers exceed connections.memory_max on this follower: evicting"
-        );
-        let behind = self.streams.iter().filter_map(|(id, stream)| Some((stream.backlog_since?, *id)));
-        let mut behind = Vec::from_iter(behind);
+    /// Above the limit, resets the streams with the oldest unread chunks. In a burst, chunks arrive
+    /// before their readers have a turn, so young ones may take twice the limit.
+    pub(super) fn evict_slow_readers(&mut self, now: Instant) {
+        let Some(bytes_max) = self.backlog.limit_if_due() else { return };
+        let mut behind = Vec::from_iter(self.streams.iter().filter_map(|(id, stream)| {
+            let oldest = stream.unread.iter().find_map(|(_, arrived)| *arrived)?;
+            Some((oldest, *id, stream.unread.capacity() * size_of::<UnreadChunk>()))
+        }));
+        let mut queues: usize = behind.iter().map(|(.., queue)| queue).sum();
         behind.sort_unstable();
-        // Hysteresis, or each chunk would cost a visit to all streams.
-        let low_watermark = bytes_max / 4 * 3;
-        for (_, id) in behind {
-            if self.backlog.bytes() <= low_watermark {
+        let mut evicted = 0;
+        for (oldest, id, queue) in behind {
+            let limit = if now - oldest > BURST { bytes_max } else { bytes_max.saturating_mul(2) };
+            if self.backlog.bytes() + queues <= limit {
                 break;
             }
             // Wakes its tasks, which then find no stream.
             self.advance(id, PeerPhase::Closed);
             self.close(id);
-            self.metrics.evictions.inc();
+            (queues, evicted) = (queues - queue, evicted + 1);
+        }
+        if evicted > 0 {
+            self.metrics.evictions.inc_by(evicted);
+            tracing::warn!(evicted, "slow subscribers exceed connections.memory_max on this follower");
         }
     }
 }
+
+#[cfg(test)]
+#[path = "eviction_tests.rs"]
+mod tests;

@@ -49,7 +49,7 @@ impl GroupInbox {
     }
 
     /// Takes the chunks that wait, in one piece, with the streams that get them.
-    pub(super) fn take(&mut self) -> Option<(Bytes, impl Iterator<Item = StreamId>)> {
+    pub(super) fn take(&mut self) -> Option<(Bytes, impl ExactSizeIterator<Item = StreamId>)> {
         let joined = match self.chunks.len() {
             0 | 1 => self.chunks.pop()?,
             _ => std::mem::take(&mut self.chunks).concat().into(),

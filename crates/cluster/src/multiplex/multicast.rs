@@ -104,7 +104,8 @@ impl Multiplexer {
     /// Passes the chunks that have arrived for a group to its members.
     pub(super) fn fan_out(&mut self) {
         let Some((chunk, members)) = self.inbox.take() else { return };
-        let (chunk, mut congested, now) = (self.backlog.count(chunk), Vec::new(), Instant::now());
+        let chunk = self.backlog.count(chunk, members.len());
+        let (mut congested, now) = (Vec::new(), Instant::now());
         for id in members {
             let Some(stream) = self.streams.get_mut(&id) else { continue };
             congested.extend(stream.receive_multicast(&chunk, now).then_some(id));
@@ -113,7 +114,7 @@ impl Multiplexer {
         congested.into_iter().for_each(|id| self.send(id, LinkFrame::Congested));
         // Only the members keep it now.
         drop(chunk);
-        self.evict_slow_readers();
+        self.evict_slow_readers(now);
     }
 }
 

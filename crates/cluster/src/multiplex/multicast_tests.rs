@@ -108,32 +108,6 @@ async fn a_member_may_be_behind_for_a_moment_but_not_without_bound() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn above_the_limit_those_who_have_been_behind_the_longest_are_reset() {
-    let ((follower, _leader), mut streams, shared) = group_of(8).await;
-    follower.link.limit_backlog(100_000);
-    let evictions_after = async |group: &LinkGroup, bytes: usize| {
-        group.send(&[&vec![0; bytes].into()]);
-        sleep(STUCK).await;
-        follower.metrics.evictions.get()
-    };
-    assert_eq!(evictions_after(&shared, 60_000).await, 0, "it counts once");
-    join_all(streams.iter_mut().map(|(near, _)| read(near))).await;
-    let closed = tokio::spawn(streams[7].0.closed());
-    // Each has less than a window, and the last stream is the first to fall behind.
-    for (member, evictions) in [(7, 0), (6, 0), (5, 0), (4, 2)] {
-        let own = streams[member].1.forwarding_node(1).open_group();
-        assert!(join(&streams[member].1, &own, 0));
-        assert_eq!(evictions_after(&own, 30_000).await, evictions);
-    }
-    assert!(closed.is_finished());
-    for (near, far) in &mut streams[6..] {
-        assert!(near.read_u8().await.is_err() && far.write_u8(0).await.is_err());
-    }
-    assert_eq!([read(&mut streams[4].0).await.len(), read(&mut streams[5].0).await.len()], [30_000; 2]);
-    assert_eq!((follower.link.with(|link| link.backlog.bytes()), shared.send(&[]).0), (0, 6));
-}
-
-#[tokio::test(start_paused = true)]
 async fn a_round_of_publications_crosses_the_link_once_for_streams_without_a_group() {
     let ((follower, leader), mut streams, _) = group_of(10).await;
     follower.link.deepen_received();

@@ -23,9 +23,12 @@ const CHUNK_COST: usize = 64;
 pub(super) const BURST: Duration = Duration::from_millis(250);
 pub(super) const BURST_BYTES: usize = 4 << 20;
 
+/// What is left of a chunk, and when it arrived if it is of a group.
+pub(super) type UnreadChunk = (Bytes, Option<Instant>);
+
 #[derive(Debug, Default)]
 pub(super) struct StreamState {
-    pub(super) unread: VecDeque<Bytes>,
+    pub(super) unread: VecDeque<UnreadChunk>,
     /// What counts against the window of each direction.
     sent_bytes: usize,
     pub(super) received_bytes: usize,
@@ -35,8 +38,6 @@ pub(super) struct StreamState {
     multicast_bytes: usize,
     /// Since when they exceed a window.
     behind_since: Option<Instant>,
-    /// When it got the first chunk of a group since it last had nothing to read.
-    pub(super) backlog_since: Option<Instant>,
     /// Whether the reader has fallen behind by more than a burst, and has not caught up yet.
     congested: bool,
     /// The same, as the other end has reported it.
@@ -86,15 +87,14 @@ impl StreamState {
         if self.received_bytes > WINDOW_BYTES {
             return Err(violation("a stream exceeds its window"));
         }
-        self.unread.push_back(chunk.clone());
+        self.unread.push_back((chunk.clone(), None));
         Ok(())
     }
 
     /// Keeps a chunk of a group for the reader. Returns whether the stream has become congested.
     pub(super) fn receive_multicast(&mut self, chunk: &Bytes, now: Instant) -> bool {
         self.multicast_bytes += CHUNK_COST + chunk.len();
-        self.backlog_since.get_or_insert(now);
-        self.unread.push_back(chunk.clone());
+        self.unread.push_back((chunk.clone(), Some(now)));
         self.multicast_bytes > WINDOW_BYTES
             && (now - *self.behind_since.get_or_insert(now) > BURST || self.multicast_bytes > BURST_BYTES)
             && !std::mem::replace(&mut self.congested, true)
@@ -108,7 +108,7 @@ impl StreamState {
     /// Reads what has arrived. Returns a credit for the other end, once that is worth a frame.
     pub(super) fn read(&mut self, to: &mut ReadBuf<'_>) -> Option<usize> {
         let mut read = 0;
-        while let Some(chunk) = self.unread.front_mut().filter(|_| to.remaining() > 0) {
+        while let Some((chunk, _)) = self.unread.front_mut().filter(|_| to.remaining() > 0) {
             let length = chunk.len().min(to.remaining());
             to.put_slice(&chunk[..length]);
             chunk.advance(length);
@@ -123,9 +123,8 @@ impl StreamState {
         self.multicast_bytes -= of_groups;
         self.behind_since.take_if(|_| self.multicast_bytes <= WINDOW_BYTES);
         self.read_bytes += read - of_groups;
+        // An idle stream keeps no room for a burst.
         if self.unread.is_empty() {
-            self.backlog_since = None;
-            // An idle stream keeps no room for a burst.
             self.unread.shrink_to(8);
         }
         (self.read_bytes >= WINDOW_BYTES / 2).then(|| {

@@ -122,7 +122,7 @@ impl Relay {
 
     /// Keeps a link to the leader open, and notes for [`Administrator::lacks_link`] when it cannot.
     /// The leader opens the connections of Raft, so they say nothing about this direction.
-    /// `memory_max` returns the bytes that may wait there for slow subscribers.
+    /// `memory_max` returns the limit, in bytes, of publications that subscribers have not read.
     ///
     /// [`Administrator::lacks_link`]: crate::Administrator::lacks_link
     pub async fn keep_link(&self, memory_max: impl Fn() -> usize) -> Infallible {

@@ -128,6 +128,7 @@ impl DriverState {
                 (self.opened)(LinkStream { link: self.link.clone(), id }, client);
             }
             handled?;
+            self.link.enforce_backlog_limit().await;
         }
     }
 

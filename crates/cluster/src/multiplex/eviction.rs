@@ -1,12 +1,14 @@
-//! Client eviction on a follower. The leader takes the chunks of a group for sent, so its limits
-//! do not count them, and each member that stops reading may keep a burst of them here.
+//! Client eviction on a follower. The limits of the leader do not count the chunks that it has sent
+//! to a multicast group, and each member that stops reading may keep a burst of them here.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
+use tokio::task::yield_now;
 use tokio::time::Instant;
 
+use super::MultiplexedLink;
 use super::multiplexer::Multiplexer;
 use super::stream_state::{BURST, PeerPhase, UnreadChunk};
 
@@ -14,8 +16,8 @@ use super::stream_state::{BURST, PeerPhase, UnreadChunk};
 #[derive(Debug, Default)]
 pub(super) struct GroupBacklog {
     bytes: Arc<AtomicUsize>,
-    pub(super) bytes_max: Option<usize>,
-    /// What has arrived since the last check, with its places in the queues of the members.
+    bytes_max: Option<usize>,
+    /// The bytes of the chunks since the last check, and of their entries in the members' queues.
     unchecked_bytes: usize,
 }
 
@@ -33,11 +35,12 @@ impl GroupBacklog {
         Bytes::from_owner(CountedChunk { chunk, total: Arc::clone(&self.bytes) })
     }
 
-    pub(super) fn bytes(&self) -> usize {
+    fn bytes(&self) -> usize {
         self.bytes.load(Ordering::Relaxed)
     }
 
-    /// The limit, each time that an eighth of it has arrived: a check visits all streams.
+    /// Returns the limit if a check is due. A check visits all streams, so there is one for each
+    /// eighth of the limit that arrives.
     fn limit_if_due(&mut self) -> Option<usize> {
         self.bytes_max.filter(|max| self.unchecked_bytes >= max / 8).inspect(|_| self.unchecked_bytes = 0)
     }
@@ -55,11 +58,29 @@ impl Drop for CountedChunk {
     }
 }
 
+impl MultiplexedLink {
+    /// On a follower: limits the memory of the chunks that members of groups have not read.
+    pub(crate) fn limit_backlog(&self, bytes_max: usize) {
+        self.0.lock().backlog.bytes_max = Some(bytes_max);
+    }
+
+    /// If a check is due, gives each waiting reader a turn, and then evicts. The link is not read
+    /// meanwhile (backpressure): frames can arrive faster than the follower writes to its clients.
+    pub(super) async fn enforce_backlog_limit(&self) {
+        let Some(bytes_max) = self.with(|link| link.backlog.limit_if_due()) else { return };
+        let mut readers_wait = true;
+        while readers_wait {
+            readers_wait = self.with(Multiplexer::wake_readers);
+            yield_now().await;
+        }
+        self.with(|link| link.evict_slow_readers(bytes_max, Instant::now()));
+    }
+}
+
 impl Multiplexer {
-    /// Above the limit, resets the streams with the oldest unread chunks. In a burst, chunks arrive
-    /// before their readers have a turn, so young ones may take twice the limit.
-    pub(super) fn evict_slow_readers(&mut self, now: Instant) {
-        let Some(bytes_max) = self.backlog.limit_if_due() else { return };
+    /// Above the limit, resets the streams with the oldest unread chunks. A burst can fill the
+    /// socket of a fast reader for a moment, so young chunks may take twice the limit.
+    fn evict_slow_readers(&mut self, bytes_max: usize, now: Instant) {
         let mut behind = Vec::from_iter(self.streams.iter().filter_map(|(id, stream)| {
             let oldest = stream.unread.iter().find_map(|(_, arrived)| *arrived)?;
             Some((oldest, *id, stream.unread.capacity() * size_of::<UnreadChunk>()))

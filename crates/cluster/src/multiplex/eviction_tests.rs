@@ -100,3 +100,20 @@ async fn the_queues_of_tiny_chunks_count() {
     let left = left.iter().flatten().count();
     assert!((1..=LIMIT / (100 * size_of::<UnreadChunk>()) * 2).contains(&left), "{left}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn readers_get_their_turn_before_anybody_is_evicted() {
+    let mut link = Limited::with_streams(100).await;
+    let groups = [link.group(0..100), link.group(0..100)];
+    let read = |(mut near, far): (LinkStream, LinkStream)| {
+        tokio::spawn(async move { near.read_exact(&mut [0; 1_000]).await.map(|_| far) })
+    };
+    let readers = Vec::from_iter(link.streams.drain(..).map(read));
+    sleep(MOMENT).await;
+    // Chunks of alternating groups are not joined, so the queues take many times the limit.
+    for group in groups.iter().cycle().take(1_000) {
+        group.send(&[&"x".into()]);
+    }
+    assert!(join_all(readers).await.into_iter().all(|read| read.unwrap().is_ok()));
+    assert_eq!(link.follower.metrics.evictions.get(), 0);
+}

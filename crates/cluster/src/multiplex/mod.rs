@@ -64,11 +64,6 @@ impl MultiplexedLink {
         self.0.lock().sent.deepen();
     }
 
-    /// On a follower: limits the memory of what members of groups have not read.
-    pub(crate) fn limit_backlog(&self, bytes_max: usize) {
-        self.0.lock().backlog.bytes_max = Some(bytes_max);
-    }
-
     /// Whether it has ended.
     pub(crate) fn is_broken(&self) -> bool {
         self.0.lock().is_broken()

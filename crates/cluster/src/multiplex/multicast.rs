@@ -112,9 +112,6 @@ impl Multiplexer {
             self.readable.extend(stream.reader.take());
         }
         congested.into_iter().for_each(|id| self.send(id, LinkFrame::Congested));
-        // Only the members keep it now.
-        drop(chunk);
-        self.evict_slow_readers(now);
     }
 }
 

@@ -23,7 +23,7 @@ const CHUNK_COST: usize = 64;
 pub(super) const BURST: Duration = Duration::from_millis(250);
 pub(super) const BURST_BYTES: usize = 4 << 20;
 
-/// What is left of a chunk, and when it arrived if it is of a group.
+/// The unread part of a chunk and, for a chunk of a group, its time of arrival.
 pub(super) type UnreadChunk = (Bytes, Option<Instant>);
 
 #[derive(Debug, Default)]

@@ -113,18 +113,41 @@ async fn an_evicted_mutation_is_complete_so_that_its_client_does_not_repeat_it()
     assert!(answer.contains("errors") && answer.contains("event: complete"), "{answer}");
 }
 
+/// Variables of less than a megabyte that take about `mib` MiB when parsed.
+fn nested_lists(mib: usize) -> Value {
+    json!({ "lists": vec![(0..100).fold(json!(0), |inner, _| json!([inner])); mib * 1024 / 50] })
+}
+
+/// A mutation that waits at the gate, with [`nested_lists`] as its argument.
+fn with_argument(mib: usize) -> Value {
+    let query = r#"mutation($lists: JSON) { call(method: "gated:echo", payload: $lists) }"#;
+    json!({ "query": query, "variables": nested_lists(mib) })
+}
+
 #[tokio::test]
-async fn large_http_requests_are_refused_while_others_have_all_the_memory() {
-    let (server, gate) = gated_server(|_| {});
-    let status = async |body: &Value| call(&server, "POST", "/graphql", "", Some(body), &[]).await.status;
-    // Less than a megabyte, and more than a third of the budget.
-    let nested = (0..40).fold(json!(0), |inner, _| json!([inner]));
-    let waiting = json!({ "query": "{ __typename }", "variables": { "unused": vec![nested; 10_000] } });
-    let batch = json!([{ "query": GATED }, waiting]);
-    let mut running = FuturesUnordered::from_iter([status(&batch), status(&batch), status(&batch)]);
+async fn large_http_requests_are_refused_while_others_of_their_address_have_its_memory() {
+    let (server, gate) = gated_server(|config| config.gateway.trusted_proxies = vec!["127.0.0.1".to_owned()]);
+    let status = async |address: &str, body: &Value| {
+        call(&server, "POST", "/graphql", "", Some(body), &[("x-forwarded-for", address)]).await.status
+    };
+    let large = json!({ "query": "{ __typename }", "variables": nested_lists(100) });
+    let batch = json!([{ "query": GATED }, large]);
+    let mut running = FuturesUnordered::from_iter([(); 3].map(|()| status("10.0.0.1", &batch)));
     assert_eq!(running.next().await, Some(503));
-    assert_eq!(status(&json!({ "query": "{ __typename }" })).await, 200);
+    assert_eq!(status("10.0.0.1", &json!({ "query": "{ __typename }" })).await, 200);
+    assert_eq!(status("10.0.0.2", &large).await, 200);
     gate.add_permits(3);
     assert_eq!(running.collect::<Vec<_>>().await, [200, 200]);
-    assert_eq!(status(&batch).await, 200, "they have given it back");
+    assert_eq!(status("10.0.0.1", &batch).await, 200, "they have given it back");
+}
+
+#[tokio::test]
+async fn the_copies_of_an_argument_count() {
+    let (server, _gate) = gated_server(|_| {});
+    let post = async |body: &Value| call(&server, "POST", "/graphql", "", Some(body), &[]).await.json();
+    let (fits_once, never_fits) = (with_argument(50), with_argument(100));
+    let error = post(&never_fits).await["errors"][0].take();
+    assert_eq!(error["message"], "the request takes more than 256 MiB when parsed: send fewer values");
+    let mut running = FuturesUnordered::from_iter([post(&fits_once), post(&fits_once)]);
+    assert_eq!(running.next().await.unwrap()["errors"][0]["extensions"]["code"], "METHOD_BUSY");
 }

@@ -20,7 +20,7 @@ use tokio::sync::Notify;
 use super::expansion::{check_expansion, memory_of, variable_definitions};
 use super::memory_budget::{MemoryBudget, MemoryShare};
 use super::request::has_operation;
-use super::request_memory::{OperationMemory, RequestMemory, query_bytes, values_bytes};
+use super::request_memory::{OperationMemory, RequestMemoryError, query_bytes, values_bytes};
 
 const TOO_LARGE: &str = "RESPONSE_TOO_LARGE";
 const BUSY: &str = "METHOD_BUSY";
@@ -30,6 +30,9 @@ const RESPONSE_BYTES_MAX: usize = 128 << 20;
 
 /// What a field or an item of a list counts beside its value, so there are half a million at most.
 const FIELD_BYTES: usize = 256;
+
+/// The copies of an argument while its field runs: that of the library, and the method's payload.
+const ARGUMENT_COPIES: usize = 2;
 
 /// The memory of the variables and literals of a subscription, which it keeps as long as it runs.
 const SUBSCRIPTION_BYTES_MAX: usize = 128 << 10;
@@ -54,10 +57,12 @@ pub(crate) struct BatchMemory {
     share: OnceLock<MemoryShare>,
 }
 
+#[derive(Default)]
 struct RequestCost {
     selections_max: usize,
     /// What an object counts for its selections that call no resolver.
     object_bytes: AtomicUsize,
+    responses: MemoryBudget,
     response: Arc<ResponseCost>,
     /// The memory of the parsed query, and that of its variables.
     parsed_bytes: OnceLock<(usize, usize)>,
@@ -65,9 +70,11 @@ struct RequestCost {
 }
 
 /// The cost of the response that is being built.
+#[derive(Default)]
 struct ResponseCost {
     bytes: AtomicUsize,
-    share: MemoryShare,
+    /// Set by the validation, which is the first to know the client.
+    share: OnceLock<MemoryShare>,
     /// Only a query is given up for lack of memory: it can be repeated.
     is_query: AtomicBool,
     exceeded: Notify,
@@ -75,10 +82,8 @@ struct ResponseCost {
 
 impl ExtensionFactory for CostLimits {
     fn create(&self) -> Arc<dyn Extension> {
-        let (object_bytes, parsed_bytes, memory, bytes, is_query, exceeded) = Default::default();
-        let response = Arc::new(ResponseCost { bytes, share: self.memory.share(), is_query, exceeded });
-        let selections_max = self.selections_max;
-        Arc::new(RequestCost { selections_max, object_bytes, response, parsed_bytes, memory })
+        let (selections_max, responses) = (self.selections_max, self.memory.clone());
+        Arc::new(RequestCost { selections_max, responses, ..RequestCost::default() })
     }
 }
 
@@ -105,7 +110,7 @@ impl Extension for RequestCost {
         }
         // No extension that is left has a meaning.
         request.extensions.clear();
-        let query = query_bytes(&request.query) + size.literal_bytes;
+        let query = query_bytes(&request.query) + size.literal_bytes + ARGUMENT_COPIES * size.argument_bytes;
         let rest = values_bytes(variables.iter()) + chosen.map_or(0, |it| it.len());
         self.parsed_bytes.get_or_init(|| (query, rest));
         next.run(context, request.variables(variables)).await
@@ -118,9 +123,12 @@ impl Extension for RequestCost {
     ) -> Result<ValidationResult, Vec<ServerError>> {
         // The data of a request is not in the context of `prepare_request`.
         let (query, variables) = self.parsed_bytes.get().copied().unwrap_or_default();
-        let memory = OperationMemory::take(context, query, variables);
-        let memory = memory.ok_or_else(|| vec![error(BUSY, RequestMemory::FULL)])?;
+        let memory = OperationMemory::take(context, query, variables).map_err(|refusal| match refusal {
+            RequestMemoryError::Busy => vec![error(BUSY, &refusal.to_string())],
+            RequestMemoryError::TooLarge => vec![ServerError::new(refusal.to_string(), None)],
+        })?;
         self.memory.get_or_init(|| memory);
+        self.response.share.get_or_init(|| self.response_share(context));
         let shortened = |mut error: ServerError| {
             error.message.truncate(error.message.floor_char_boundary(ERROR_BYTES_MAX));
             error
@@ -153,7 +161,7 @@ impl Extension for RequestCost {
         next: NextExecute<'_>,
     ) -> Response {
         let batch = context.data_opt::<Arc<BatchMemory>>();
-        let batch = batch.map(|it| (&it.bytes, it.share.get_or_init(|| self.response.share.another())));
+        let batch = batch.map(|it| (&it.bytes, it.share.get_or_init(|| self.response_share(context))));
         if let Some((bytes, share)) = batch {
             self.response.bytes.store(bytes.load(Ordering::Relaxed), Ordering::Relaxed);
             share.release();
@@ -187,6 +195,12 @@ impl Extension for RequestCost {
     }
 }
 
+impl RequestCost {
+    fn response_share(&self, context: &ExtensionContext<'_>) -> MemoryShare {
+        self.responses.share(context.data_opt().copied().unwrap_or_default())
+    }
+}
+
 impl ResponseCost {
     /// Builds a response, unless it exceeds a limit.
     async fn limit<T>(&self, building: impl Future<Output = T>) -> ServerResult<T> {
@@ -195,7 +209,7 @@ impl ResponseCost {
             () = self.exceeded.notified() => Err(self.error()),
             response = building => Ok(response),
         };
-        self.share.release();
+        self.share.get().inspect(|share| share.release());
         built
     }
 
@@ -203,7 +217,8 @@ impl ResponseCost {
     /// would go on with the next one.
     async fn count(&self, bytes: usize) {
         let total = self.bytes.fetch_add(bytes, Ordering::Relaxed) + bytes;
-        let is_busy = !self.share.grow_to(total) && self.is_query.load(Ordering::Relaxed);
+        let is_busy =
+            self.share.get().is_some_and(|it| !it.grow_to(total)) && self.is_query.load(Ordering::Relaxed);
         if total > RESPONSE_BYTES_MAX || is_busy {
             self.exceeded.notify_waiters();
             std::future::pending().await
@@ -244,64 +259,5 @@ pub fn is_executed(response: &Response) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use async_graphql::dynamic::{Field, FieldFuture, Object, Schema, TypeRef};
-
-    use super::*;
-
-    /// Queries and mutations with a field `long` of a megabyte, and a field `short`.
-    fn schema(memory: &MemoryBudget) -> Schema {
-        let field = |name, bytes| {
-            Field::new(name, TypeRef::named(TypeRef::STRING), move |_| {
-                FieldFuture::from_value(Some("x".repeat(bytes).into()))
-            })
-        };
-        let object = |name| Object::new(name).field(field("long", 1 << 20)).field(field("short", 1));
-        let limits = CostLimits { selections_max: 100, memory: memory.clone() };
-        let schema = Schema::build("Query", Some("Mutation"), None).extension(limits);
-        schema.register(object("Query")).register(object("Mutation")).finish().unwrap()
-    }
-
-    #[tokio::test]
-    async fn only_large_queries_fail_while_others_have_all_the_memory() {
-        let memory = MemoryBudget::default();
-        let (schema, others) = (schema(&memory), memory.share());
-        let code = async |query: &str| {
-            let error = schema.execute(query).await.errors.pop()?;
-            error.extensions?.get("code").cloned()
-        };
-        assert!(others.grow_to(512 << 20));
-        assert_eq!(code("{ long }").await, Some(BUSY.into()));
-        assert_eq!((code("{ short }").await, code("mutation { long }").await), (None, None));
-        drop(others);
-        assert_eq!(code("{ long }").await, None);
-        assert!(memory.share().grow_to(512 << 20), "all of it was given back");
-    }
-
-    #[tokio::test]
-    async fn a_large_query_does_not_run_while_other_requests_have_all_the_memory() {
-        let (schema, memory) = (schema(&MemoryBudget::default()), RequestMemory::default());
-        let code = async |comment: String| {
-            let mut request = Request::new(format!("mutation {{ short }} #{comment}")).into();
-            assert!(memory.admit(&mut request), "its text is small");
-            let error = schema.execute(request.into_single().unwrap()).await.errors.pop()?;
-            error.extensions?.get("code").cloned()
-        };
-        let others = memory.0.share();
-        assert!(others.grow_to(512 << 20));
-        assert_eq!((code("{".repeat(5_000)).await, code(String::new()).await), (Some(BUSY.into()), None));
-        drop(others);
-        assert_eq!(code("{".repeat(5_000)).await, None);
-    }
-
-    #[tokio::test]
-    async fn the_responses_of_a_batch_count_until_its_last_request_is_done() {
-        let memory = MemoryBudget::default();
-        let (schema, is_free) = (schema(&memory), || memory.share().grow_to(512 << 20));
-        let batch = crate::prepare_batch(vec!["{ long }".into(), "{ short }".into()]).unwrap();
-        for (request, is_last) in batch.into_iter().zip([false, true]) {
-            assert!(schema.execute(request).await.is_ok());
-            assert_eq!(is_free(), is_last);
-        }
-    }
-}
+#[path = "cost_limits_tests.rs"]
+mod tests;

@@ -10,6 +10,8 @@ use async_graphql::parser::types::{
 };
 use async_graphql::{Name, Positioned, Value, Variables};
 
+use super::request_memory::allocated_bytes;
+
 /// Levels of fields and fragments, as the library allows.
 const LEVELS_MAX: usize = 32;
 
@@ -45,11 +47,14 @@ pub(crate) struct QuerySize {
     pub(crate) unresolved_max: usize,
     /// The memory of the literals in all its operations and fragments.
     pub(crate) literal_bytes: usize,
+    /// The memory of all arguments, with their variables filled in.
+    pub(crate) argument_bytes: usize,
 }
 
 #[derive(Default)]
 struct VariableUse {
     bytes: usize,
+    allocated_bytes: usize,
     times: usize,
 }
 
@@ -90,11 +95,13 @@ pub(crate) fn check_expansion(
         size: QuerySize {
             unresolved_max: 0,
             literal_bytes: defaults().map(|(_, value)| memory_of(value)).sum(),
+            argument_bytes: 0,
         },
     };
     for (name, value) in variables.iter().chain(defaults()) {
         let used = left.variables.entry(name).or_default();
         used.bytes = used.bytes.max(memory_of(value));
+        used.allocated_bytes = used.allocated_bytes.max(allocated_bytes(value));
     }
     variable_definitions(document).try_for_each(|it| left.directives(&it.directives))?;
     // Fragments are validated by themselves too, also those that nobody spreads.
@@ -206,12 +213,14 @@ impl<'a> Expansion<'a> {
             if let Some(used) = self.variables.get_mut(&name) {
                 used.times += 1;
                 bytes += used.bytes;
+                self.size.argument_bytes += used.allocated_bytes;
                 free += if used.times <= 2 { used.bytes } else { 0 };
             }
             variables += 1;
             Ok::<_, Infallible>(Value::Null)
         });
         let too_large = "the arguments are too large with each use of a variable or a fragment counted";
+        self.size.argument_bytes += allocated_bytes(&literal);
         let literal = memory_of(&literal);
         self.size.literal_bytes += literal;
         bytes += literal;

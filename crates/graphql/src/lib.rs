@@ -28,6 +28,6 @@ pub use cost_limits::is_executed;
 pub use operations::has_lost_session;
 pub use options::GraphQlOptions;
 pub use request::{may_mutate, prepare, prepare_batch};
-pub use request_memory::RequestMemory;
+pub use request_memory::{RequestMemory, RequestMemoryError};
 pub use schema::build;
 pub use socket::{SUBPROTOCOL, serve_socket};

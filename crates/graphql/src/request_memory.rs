@@ -1,13 +1,15 @@
 //! The memory of parsed requests, which can be a hundred times that of their text. It is charged
 //! to their connection. Plain HTTP has none, so there all requests share a budget.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use async_graphql::extensions::ExtensionContext;
 use async_graphql::{BatchRequest, Request, Value};
+use thiserror::Error;
 
 use super::expansion::memory_of;
-use super::memory_budget::{MemoryBudget, MemoryShare};
+use super::memory_budget::{ClientNetwork, MemoryBudget, MemoryShare, NETWORK_BYTES_MAX};
 use session::MemoryCharge;
 
 /// About the memory of a running operation beside its query and variables.
@@ -23,6 +25,17 @@ const CONTAINER_BYTES: usize = 448;
 #[derive(Clone, Debug, Default)]
 pub struct RequestMemory(pub(crate) MemoryBudget);
 
+/// Why a request over HTTP does not run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
+pub enum RequestMemoryError {
+    /// Other requests have the memory.
+    #[error("the server is running too many large requests: try again")]
+    Busy,
+    /// It would not fit if it were the only one.
+    #[error("the request takes more than {} MiB when parsed: send fewer values", NETWORK_BYTES_MAX >> 20)]
+    TooLarge,
+}
+
 /// What the requests of one HTTP request have brought, until the last of them is dropped.
 struct Admission(Arc<MemoryShare>);
 
@@ -34,36 +47,56 @@ pub(crate) struct OperationMemory {
 }
 
 impl RequestMemory {
-    /// The reason for a refusal, for the client.
-    pub const FULL: &str = "the server is running too many large requests: try again";
-
-    /// Counts requests until they are dropped, and their queries while they run. Returns whether
-    /// there is room for them, as there always is for small ones.
-    pub fn admit(&self, requests: &mut BatchRequest) -> bool {
+    /// Counts the requests of a `client` until they are dropped, and their queries while they run.
+    ///
+    /// # Errors
+    /// If there is no room for them, as there always is for small ones.
+    pub fn admit(
+        &self,
+        requests: &mut BatchRequest,
+        client: Option<IpAddr>,
+    ) -> Result<(), RequestMemoryError> {
         let bytes_of = |request: &Request| {
             let texts = request.query.len() + request.operation_name.as_ref().map_or(0, String::len);
             texts + values_bytes(request.variables.iter()) + values_bytes(request.extensions.iter())
         };
-        let bytes = requests.iter().map(bytes_of).sum();
-        let share = Arc::new(self.0.share());
-        requests.iter_mut().for_each(|request| request.data.insert(Admission(Arc::clone(&share))));
-        share.grow_to(bytes)
+        let (bytes, network) = (requests.iter().map(bytes_of).sum(), ClientNetwork::of(client));
+        let share = Arc::new(self.0.share(network));
+        for request in requests.iter_mut() {
+            request.data.insert(Admission(Arc::clone(&share)));
+            request.data.insert(network);
+        }
+        reserve(&share, bytes, 0)
     }
 }
 
 impl OperationMemory {
-    /// Counts the bytes of a parsed query and of its variables. `None` if there is no room.
-    pub(crate) fn take(context: &ExtensionContext<'_>, query: usize, variables: usize) -> Option<Self> {
+    /// Counts the bytes of a parsed query and of its variables.
+    pub(crate) fn take(
+        context: &ExtensionContext<'_>,
+        query: usize,
+        variables: usize,
+    ) -> Result<Self, RequestMemoryError> {
         let admission = context.data_opt::<Admission>().map(|it| &it.0);
         if let Some(connection) = context.data_opt::<MemoryCharge>() {
             // An event stream, which must not keep the budget for as long as it lasts.
             admission.inspect(|share| share.release());
             let charge = connection.another(OPERATION_BYTES + query + variables);
-            return Some(Self { _charge: Some(charge), _share: None });
+            return Ok(Self { _charge: Some(charge), _share: None });
         }
-        let share = admission.map(|it| it.another());
-        share.iter().all(|it| it.grow_to(query)).then_some(Self { _charge: None, _share: share })
+        let Some(admission) = admission else { return Ok(Self::default()) };
+        let share = admission.another();
+        reserve(&share, query, admission.bytes())?;
+        Ok(Self { _charge: None, _share: Some(share) })
     }
+}
+
+/// Counts `bytes` of a request that has `held` others already.
+fn reserve(share: &MemoryShare, bytes: usize, held: usize) -> Result<(), RequestMemoryError> {
+    if held + bytes > NETWORK_BYTES_MAX {
+        return Err(RequestMemoryError::TooLarge);
+    }
+    share.grow_to(bytes).then_some(()).ok_or(RequestMemoryError::Busy)
 }
 
 /// About the memory of a query once it is parsed.
@@ -76,9 +109,12 @@ pub(crate) fn query_bytes(query: &str) -> usize {
 pub(crate) fn values_bytes<'a>(
     values: impl Iterator<Item = (&'a (impl AsRef<str> + 'a), &'a Value)>,
 ) -> usize {
-    values
-        .map(|(name, value)| name.as_ref().len() + memory_of(value) + containers(value) * CONTAINER_BYTES)
-        .sum()
+    values.map(|(name, value)| name.as_ref().len() + allocated_bytes(value)).sum()
+}
+
+/// About the memory of a value, with the spare capacity of its lists and objects.
+pub(crate) fn allocated_bytes(value: &Value) -> usize {
+    memory_of(value) + containers(value) * CONTAINER_BYTES
 }
 
 fn containers(value: &Value) -> usize {

@@ -1,5 +1,6 @@
 //! GraphQL over WebSocket, with the protocol `graphql-transport-ws`.
 
+use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,6 +12,7 @@ use async_graphql::{Data, Error};
 use futures_util::{StreamExt, stream};
 use serde_json::{Value, json};
 
+use super::memory_budget::ClientNetwork;
 use super::operations::Operations;
 use super::schema::error;
 use base::TimeSlice;
@@ -30,7 +32,7 @@ pub async fn serve_socket(
     schema: Schema,
     link: Arc<Link>,
     messages: SocketMessages,
-    connection: VirtualConnection,
+    (connection, client): (VirtualConnection, Option<IpAddr>),
     close_timeout: Duration,
 ) {
     link.set_owner(connection.owner());
@@ -41,6 +43,7 @@ pub async fn serve_socket(
     let mut data = Data::default();
     data.insert(caller.clone());
     data.insert(connection.charge(0));
+    data.insert(ClientNetwork::of(client));
     let texts = stream::unfold(messages, async |messages| {
         // Between two requests, other clients of the thread go on.
         tokio::task::yield_now().await;

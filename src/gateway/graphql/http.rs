@@ -16,11 +16,12 @@ use tokio::time::timeout;
 use super::answer::{AnswerFormat, call_error, execute};
 use super::page;
 use crate::gateway::event_source::EVENTS;
+use crate::gateway::observe::address_of;
 use crate::gateway::payload::{self, PayloadReadError};
 use crate::gateway::rest::{QUIET, begin_long_poll, disconnected};
 use crate::gateway::state::GatewayState;
 use crate::gateway::{other_protocol, validators};
-use ::graphql::{BatchRequest, Request, RequestMemory, Schema, may_mutate, prepare, prepare_batch};
+use ::graphql::{BatchRequest, Request, RequestMemoryError, Schema, may_mutate, prepare, prepare_batch};
 use base::TimeSlice;
 use protocol::CloseCode;
 use session::{Caller, SessionCaller};
@@ -54,7 +55,7 @@ pub(super) async fn answer(request: HttpRequest, body: Payload, gateway: Data<Ga
         return format.refuse(StatusCode::SERVICE_UNAVAILABLE, "there is no schema: the log says why");
     };
     let limit = gateway.graphql.options.batch_max;
-    match read.and_then(|requests| admit(&gateway, requests)) {
+    match read.and_then(|requests| admit(&gateway, &request, requests)) {
         Err((status, text)) => format.refuse(status, &text),
         Ok(BatchRequest::Single(asked))
             if weight(EVENTS) > 0.0 && weight(EVENTS) >= weight("application/json") =>
@@ -165,9 +166,12 @@ fn check(requests: BatchRequest) -> Read {
     })
 }
 
-fn admit(gateway: &GatewayState, mut requests: BatchRequest) -> Read {
-    let fits = gateway.graphql.requests.admit(&mut requests);
-    fits.then_some(requests).ok_or_else(|| (StatusCode::SERVICE_UNAVAILABLE, RequestMemory::FULL.to_owned()))
+fn admit(gateway: &GatewayState, http: &HttpRequest, mut requests: BatchRequest) -> Read {
+    match gateway.graphql.requests.admit(&mut requests, address_of(http)) {
+        Ok(()) => Ok(requests),
+        Err(error @ RequestMemoryError::Busy) => Err((StatusCode::SERVICE_UNAVAILABLE, error.to_string())),
+        Err(error @ RequestMemoryError::TooLarge) => Err((StatusCode::PAYLOAD_TOO_LARGE, error.to_string())),
+    }
 }
 
 /// Streams the results of a subscription: `next` for each, `complete` at the end.
@@ -181,7 +185,7 @@ async fn events(
         Ok(long_poll) => long_poll,
         Err(text) => return AnswerFormat::Json.refuse(StatusCode::SERVICE_UNAVAILABLE, text),
     };
-    let address = crate::gateway::observe::address_of(http);
+    let address = address_of(http);
     let connection =
         match other_protocol::open_session(gateway, http.head(), address, other_protocol::EXTENDED).await {
             Ok(connection) => connection,

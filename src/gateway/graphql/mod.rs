@@ -57,7 +57,7 @@ pub(super) async fn negotiate(
         other_protocol::accept(gateway, request, via, Some(SUBPROTOCOL), other_protocol::EXTENDED).await?;
     let close_timeout = gateway.shared.options.get().close_timeout.get();
     let serve = move |link: Arc<Link>, messages: SocketMessages| {
-        actix_rt::spawn(serve_socket(schema, link, messages, connection, close_timeout));
+        actix_rt::spawn(serve_socket(schema, link, messages, (connection, address), close_timeout));
     };
     Ok((response, MessageSocket::new(serve), address))
 }

@@ -1,13 +1,17 @@
 //! `connections.memory_max` for the clients of a follower: on the leader, and on the follower.
 
+use std::io::Write;
+use std::net::TcpStream;
+
 use helios::testing::MockStarling;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::client_eviction::incomplete;
+use crate::cluster_handover::request;
 use crate::cluster_links::{NEWS, subscribers};
 use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, wait_for};
-use crate::raw::frame;
-use crate::wait::PATIENCE;
+use crate::raw::{frame, handshake};
+use crate::wait::{PATIENCE, until};
 
 /// A cluster with a follower that serves, and its number.
 fn with_follower(config: &str) -> (Cluster, usize) {
@@ -33,17 +37,26 @@ async fn the_leader_evicts_by_the_address_of_the_client_and_not_that_of_its_foll
     assert_eq!(honest.frame().await.unwrap().payload, b"alive");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_follower_disconnects_a_subscriber_that_does_not_read_and_it_resumes_without_a_gap() {
+/// As [`with_follower`], with a small limit for its subscribers.
+fn with_limited_follower() -> (Cluster, usize) {
     let (cluster, follower) = with_follower(NEWS);
     // Only on this node, and less than a reader may be behind before the leader hears of it.
     let limited = NEWS.replace("[connections]", "[connections]\nmemory_max = \"50KiB\"");
     cluster.configure(&format!("{LATE_ELECTIONS}{limited}"));
     cluster.signal(follower, "-HUP");
     wait_for("it has read it", || cluster.log(follower).contains("connections.memory_max").then_some(()));
-    let mut readers = subscribers(&cluster.url(follower), 8).await;
-    let (mut deaf, mut publisher) = (readers.remove(0), MockStarling::connect(&cluster.url(follower)).await);
-    let (data, mut published) = (|number: usize| json!(format!("{number:020000}")), 0);
+    (cluster, follower)
+}
+
+fn data(number: usize) -> Value {
+    json!(format!("{number:020000}"))
+}
+
+/// Publishes to a group of readers until a member that does not read is evicted. Returns the number
+/// of publications.
+async fn publish_until_eviction(cluster: &Cluster, follower: usize) -> usize {
+    let mut readers = subscribers(&cluster.url(follower), 7).await;
+    let (mut publisher, mut published) = (MockStarling::connect(&cluster.url(follower)).await, 0);
     // The kernel's buffers take some megabytes first.
     while cluster.metric(follower, "helios_link_evictions_total") == 0 {
         let params = json!({ "topic": "news:today", "data": data(published) });
@@ -54,7 +67,31 @@ async fn a_follower_disconnects_a_subscriber_that_does_not_read_and_it_resumes_w
         published += 1;
         assert!(published < 2_000, "nobody was evicted");
     }
-    let mut received = 0;
+    published
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_closes_the_socket_of_an_evicted_subscriber_at_once() {
+    if !cfg!(target_os = "linux") {
+        return;
+    }
+    let (cluster, follower) = with_limited_follower();
+    let head = handshake("/ws", "Sec-WebSocket-Protocol: helios-starling.v1\r\n");
+    let mut deaf = TcpStream::connect(&cluster.members[follower].web).unwrap();
+    let subscribe = request(1, "topic:subscribe", &json!({ "topic": "news:today" }));
+    deaf.write_all(&[head.into_bytes(), frame(0x81, subscribe.as_bytes())].concat()).unwrap();
+    publish_until_eviction(&cluster, follower).await;
+    // The client cannot tell without reading. The state 04 is FIN_WAIT1.
+    let [node, client] = [deaf.peer_addr(), deaf.local_addr()].map(|it| it.unwrap().port());
+    let closed = format!(":{node:04X} 0100007F:{client:04X} 04");
+    until("it is closed", || std::fs::read_to_string("/proc/net/tcp").unwrap().contains(&closed)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_disconnects_a_subscriber_that_does_not_read_and_it_resumes_without_a_gap() {
+    let (cluster, follower) = with_limited_follower();
+    let mut deaf = subscribers(&cluster.url(follower), 1).await.remove(0);
+    let (published, mut received) = (publish_until_eviction(&cluster, follower).await, 0);
     while let Ok(publication) = deaf.publication_within(PATIENCE).await {
         assert!(publication.unwrap().1 == data(received));
         received += 1;

@@ -86,7 +86,7 @@ pub(crate) fn message(mut members: Value) -> String {
     members.to_string()
 }
 
-fn request(number: u8, method: &str, payload: &Value) -> String {
+pub(crate) fn request(number: u8, method: &str, payload: &Value) -> String {
     let id = format!("11111111-2222-4333-8444-{number:012}");
     message(json!({ "type": "request", "requestId": id, "method": method, "payload": payload }))
 }

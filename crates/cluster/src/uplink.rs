@@ -11,7 +11,7 @@ use listener::PendingConnections;
 use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep};
 
-use crate::multiplex::{LinkDriver, MultiplexedLink, carry_to_leader};
+use crate::multiplex::{ClosedBy, LinkDriver, MultiplexedLink, carry_to_leader};
 use crate::raft_types::Member;
 use crate::relay::{LEADER_WAIT, Relay};
 use crate::tcp::{Dialer, Stream, exchange};
@@ -90,11 +90,13 @@ impl Uplink {
         }
     }
 
-    /// Completes when a client has to make room. The limits of the leader no longer count one that
-    /// it has `closed`, although it may read slowly, or never.
-    pub(crate) async fn linger(&self, closed: Option<impl Future>, client: SocketAddr) {
+    /// Completes when a client is evicted, or has to make room. The limits of the leader no longer
+    /// count one that it has `closed`, although it may read slowly, or never.
+    pub(crate) async fn linger(&self, closed: Option<impl Future<Output = ClosedBy>>, client: SocketAddr) {
         let Some(closed) = closed else { return pending().await };
-        closed.await;
+        if closed.await == ClosedBy::ThisNode {
+            return;
+        }
         // Boxed, so that an open connection has no timer.
         Box::pin(sleep(LINGERING_AFTER)).await;
         drop(self.lingering.run(client.ip(), Duration::MAX, pending::<io::Result<()>>()).await);
@@ -102,13 +104,13 @@ impl Uplink {
 }
 
 impl Relay {
-    /// Opens a connection to a port of the leader. Returns it, and what completes when the leader
-    /// has closed it, if it is a stream of the link.
+    /// Opens a connection to a port of the leader. Returns it, and what completes when it is
+    /// closed, if it is a stream of the link.
     pub(crate) async fn connect(
         &self,
         client: SocketAddr,
         port: ClientPort,
-    ) -> io::Result<(Box<dyn Stream>, Option<impl Future<Output = ()> + use<>>)> {
+    ) -> io::Result<(Box<dyn Stream>, Option<impl Future<Output = ClosedBy> + use<>>)> {
         if self.node.is_frozen() {
             return Err(io::Error::other("the disk of this node is stalled"));
         }

@@ -38,7 +38,7 @@ pub use self::multicast::LinkGroup;
 use self::multiplexer::Multiplexer;
 pub(crate) use self::resumption::{ServedLinks, carry_to_leader};
 pub use self::stream::ForwardingNode;
-pub(crate) use self::stream::LinkStream;
+pub(crate) use self::stream::{ClosedBy, LinkStream};
 
 /// A handle to one end of a link. Clones share it.
 #[derive(Clone, Debug)]

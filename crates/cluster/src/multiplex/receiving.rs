@@ -8,6 +8,7 @@ use tokio::io::ReadBuf;
 
 use super::frame::{LinkFrame, StreamId, violation};
 use super::multiplexer::{LinkPhase, Multiplexer, lost, wait};
+use super::stream::ClosedBy;
 use super::stream_state::PeerPhase;
 
 /// The readers that are woken together. Each slice costs a system call. But with 64, a delivery
@@ -46,11 +47,12 @@ impl Multiplexer {
         Poll::Ready(Ok(()))
     }
 
-    /// Waits until the other end has closed the stream, whatever is still unread here.
-    pub(super) fn poll_closed(&mut self, id: StreamId, waker: &Waker) -> Poll<()> {
+    /// Waits until either end has closed the stream, whatever is still unread here.
+    pub(super) fn poll_closed(&mut self, id: StreamId, waker: &Waker) -> Poll<ClosedBy> {
         match self.streams.get_mut(&id) {
             Some(stream) if stream.peer != PeerPhase::Closed => wait(&mut stream.close_watcher, waker),
-            _ => Poll::Ready(()),
+            Some(_) => Poll::Ready(ClosedBy::Peer),
+            None => Poll::Ready(ClosedBy::ThisNode),
         }
     }
 

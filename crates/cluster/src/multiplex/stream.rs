@@ -19,6 +19,15 @@ pub(crate) struct LinkStream {
     pub(super) id: StreamId,
 }
 
+/// Which end has closed a stream.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum ClosedBy {
+    /// What it has sent can still be read.
+    Peer,
+    /// It was evicted or dropped, and nothing is left to read.
+    ThisNode,
+}
+
 /// The node that forwards a client, and a second way to write to that client.
 #[derive(Clone, Debug)]
 pub struct ForwardingNode {
@@ -91,8 +100,8 @@ impl LinkStream {
         self.link.with(|link| link.send(self.id, LinkFrame::Accept));
     }
 
-    /// Completes when the other node has closed the stream.
-    pub(crate) fn closed(&self) -> impl Future<Output = ()> + use<> {
+    /// Completes when the stream is closed.
+    pub(crate) fn closed(&self) -> impl Future<Output = ClosedBy> + use<> {
         let (link, id) = (self.link.clone(), self.id);
         poll_fn(move |cx| link.with(|link| link.poll_closed(id, cx.waker())))
     }

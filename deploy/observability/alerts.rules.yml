@@ -29,6 +29,15 @@ groups:
           summary: "The store of {{ $labels.instance }} refuses writes"
           runbook: "The log names the cause. After a full disk it goes on by itself once there is space. Reads go on."
 
+      - alert: HeliosDiskIsNearlyFull
+        expr: rate(atlas_refused_total{limit="disk"}[2m]) > 0
+        for: 5m
+        labels:
+          severity: page
+        annotations:
+          summary: "{{ $labels.instance }} refuses new data to keep its disk reserve"
+          runbook: "Delete data, make room or enlarge the disk: the next snapshot must fit. Reads and deletions go on."
+
       - alert: HeliosErrorBudgetBurnsFast
         expr: >-
           helios:request_faults:ratio_rate1h > 14.4 * 0.001
@@ -75,12 +84,14 @@ groups:
           runbook: "As HeliosReadsAreSlow, with more time."
 
       - alert: HeliosDiskFillsUp
-        expr: atlas_disk_free_bytes < 1e9 or predict_linear(atlas_disk_free_bytes[6h], 86400) < 0
+        expr: >-
+          atlas_disk_free_bytes - atlas_store_bytes < 1e9
+          or predict_linear(atlas_disk_free_bytes[6h], 86400) < atlas_store_bytes
         for: 10m
         labels:
           severity: ticket
         annotations:
-          summary: "The disk of {{ $labels.instance }} will be full within a day"
+          summary: "The disk of {{ $labels.instance }} will have no room for a snapshot within a day"
           runbook: "Make room, or enlarge the disk. Without space the store refuses writes, and loses nothing."
 
       - alert: HeliosStoreFillsUp

@@ -13,17 +13,21 @@ use crate::cluster_members::catches_up;
 use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, Member, ask, wait_for};
 use crate::session_quota::fill;
 
-/// Gives a node a disk of 64 MiB, which a file "ballast" fills up to `free_mib`. Returns whether
-/// this user may do that.
 fn use_small_disk(member: &mut Member, free_mib: u64) -> bool {
+    use_disk(member, 64, free_mib)
+}
+
+/// Gives a node a disk of its own, which a file "ballast" fills up to `free_mib`. Returns whether
+/// this user may do that.
+pub(crate) fn use_disk(member: &mut Member, size_mib: u64, free_mib: u64) -> bool {
     if !Command::new("unshare").args(["-r", "-m", "true"]).status().is_ok_and(|it| it.success()) {
         println!("not run: there is no unshare, or it may not make a mount");
         return false;
     }
     let script = format!(
-        "mkdir \"$0\" && echo $$ > \"$0.pid\" && mount -t tmpfs -o size=64m tmpfs \"$0\" && \
+        "mkdir \"$0\" && echo $$ > \"$0.pid\" && mount -t tmpfs -o size={size_mib}m tmpfs \"$0\" && \
          head -c {}M /dev/zero > \"$0/ballast\" && exec \"$@\"",
-        64 - free_mib
+        size_mib - free_mib
     );
     let launcher = ["unshare", "-r", "-m", "sh", "-c", &script, member.directory.to_str().unwrap()];
     member.launcher = launcher.map(str::to_owned).into();
@@ -31,7 +35,7 @@ fn use_small_disk(member: &mut Member, free_mib: u64) -> bool {
 }
 
 /// That disk as other processes reach it.
-fn small_disk(member: &Member) -> PathBuf {
+pub(crate) fn small_disk(member: &Member) -> PathBuf {
     let pid = fs::read_to_string(member.directory.with_extension("pid")).unwrap();
     format!("/proc/{}/root{}", pid.trim(), member.directory.display()).into()
 }
@@ -87,7 +91,7 @@ fn with_small_disks(free_mib: u64) -> Option<Cluster> {
     Some(cluster)
 }
 
-/// The same for one store without a cluster, as member 0.
+/// The same for one store without a cluster, as member 0. Such a small disk has no reserve then.
 fn single_store_with_small_disk(free_mib: u64) -> Option<Cluster> {
     let mut alone = Cluster::planned("atlas", "");
     use_small_disk(&mut alone.members[0], free_mib).then_some(())?;
@@ -96,11 +100,11 @@ fn single_store_with_small_disk(free_mib: u64) -> Option<Cluster> {
 }
 
 /// Writes half a megabyte. Returns `None` if that is refused because of the disk.
-fn set_large(cluster: &Cluster, key: &str) -> Option<()> {
+pub(crate) fn set_large(cluster: &Cluster, key: &str) -> Option<()> {
     let value = "x".repeat(500_000);
     let command = format!("*3\r\n$3\r\nSET\r\n${}\r\n{key}\r\n${}\r\n{value}", key.len(), value.len());
     let answer = ask(&cluster.members[0].clients, &command).unwrap();
-    assert!(answer == "+OK" || answer.starts_with("-MISCONF the cluster is nearly out of disk"), "{answer}");
+    assert!(answer == "+OK" || answer.starts_with("-MISCONF the server is nearly out of disk"), "{answer}");
     (answer == "+OK").then_some(())
 }
 

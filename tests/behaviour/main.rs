@@ -72,6 +72,7 @@ mod conformance;
 mod connections;
 mod console;
 mod disconnected_sessions;
+mod disk_reserve;
 mod drain;
 mod drain_waiting;
 mod embedding;

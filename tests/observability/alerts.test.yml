@@ -31,6 +31,14 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'atlas_refused_total{job="helios",instance="a",limit="disk"}', values: '0+5x10'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeliosDiskIsNearlyFull",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'helios:request_faults:ratio_rate1h{job="helios"}', values: '0.02x10'}
       - {series: 'helios:request_faults:ratio_rate5m{job="helios"}', values: '0.02x10'}
       - {series: 'helios_requests_total{job="helios",status="OK"}', values: '0+6000x10'}
@@ -71,7 +79,8 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'atlas_disk_free_bytes{job="helios",instance="a"}', values: '5e8x20'}
+      - {series: 'atlas_disk_free_bytes{job="helios",instance="a"}', values: '5e9x20'}
+      - {series: 'atlas_store_bytes{job="helios",instance="a"}', values: '4.5e9x20'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="HeliosDiskFillsUp",alertstate="firing"})
         eval_time: 20m

@@ -1,6 +1,6 @@
-//! The disk reserve of a cluster. A node cannot go on without room for its log (ENOSPC), and equal
-//! disks fill up together. So the leader refuses writes while a snapshot still fits on a
-//! majority: only a snapshot lets a node delete its log.
+//! The disk reserve. Without room for the log (ENOSPC), not even a deletion can be written, and
+//! only a snapshot lets a store delete its log. So writes are refused while a snapshot still fits.
+//! Equal disks fill up together, so on a cluster it must fit on a majority.
 
 use super::headroom::Headroom;
 
@@ -13,7 +13,7 @@ pub const RECLAIMABLE_MIN: u64 = 8 << 20;
 /// The largest write that counts as small, in bytes: the record of a login, for example.
 const SMALL_BYTES: usize = 4 << 10;
 
-/// How much room the disk of a cluster node has.
+/// How much room the disk of a store has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum DiskSpace {
     /// Enough, or an unknown amount.
@@ -21,7 +21,7 @@ pub enum DiskSpace {
     Enough,
     /// The log should be compacted early.
     Short,
-    /// As the leader, the node refuses writes or is about to.
+    /// Writes are refused or about to be; on a cluster, while this node leads.
     NearlyFull,
 }
 
@@ -37,14 +37,14 @@ impl DiskSpace {
     }
 }
 
-/// The disks that matter for the writes of a leader.
+/// The disks that matter for the writes of a store.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct ClusterDiskSpace {
+pub(crate) struct DiskMeasurement {
     pub(crate) own: DiskSpace,
     /// The disk of the fullest follower that the leader needs for a majority.
     pub(crate) quorum: DiskSpace,
-    /// The free bytes of the fuller disk, less the leader's writes since they were measured;
-    /// `None` without a cluster.
+    /// The free bytes of the fuller disk, less the writes since they were measured; `None` if there
+    /// is no reserve.
     pub(crate) free: Option<u64>,
 }
 

@@ -17,7 +17,8 @@ impl StoreWriter {
     /// Whether a snapshot is due because of the disk.
     pub(super) fn compaction_is_due(&self) -> bool {
         let grown = self.log_writer.bytes_since_snapshot();
-        if grown <= RECLAIMABLE_MIN {
+        let deleted = self.snapshots.last_bytes.saturating_sub(snapshot::size_of(&self.engine.state));
+        if grown + deleted <= RECLAIMABLE_MIN {
             return false;
         }
         let Some(Shortage { spare: Some(spare), is_nearly_full }) = self.shortage() else { return false };
@@ -39,12 +40,14 @@ impl StoreWriter {
     }
 
     /// Compares the free space with the next snapshot. `None` if there is enough, if there is
-    /// little to reclaim, or if `snapshot_log_bytes` is 0.
+    /// little to reclaim and no reserve in use, or if `snapshot_log_bytes` is 0.
     fn shortage(&self) -> Option<Shortage> {
         let (log, snapshot) = (self.log_writer.log_bytes(), snapshot::size_of(&self.engine.state));
         let free = self.snapshots.log_room?.saturating_sub(log);
         let space = DiskSpace::of(free, snapshot, log);
-        let applies = self.options.snapshot_log_bytes.0 > 0 && log + snapshot > RECLAIMABLE_MIN;
+        let refuses_writes = space == DiskSpace::NearlyFull && self.engine.limits.disk_free.is_some();
+        let is_worthwhile = refuses_writes || log + snapshot > RECLAIMABLE_MIN;
+        let applies = self.options.snapshot_log_bytes.0 > 0 && is_worthwhile;
         (applies && space != DiskSpace::Enough).then(|| Shortage {
             spare: free.checked_sub(snapshot),
             is_nearly_full: space == DiskSpace::NearlyFull,

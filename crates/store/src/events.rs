@@ -97,6 +97,16 @@ fn count_refusal(metrics: &AtlasMetrics, refusal: &CommandError) {
     metrics.refused.with_label_values(&[limit]).inc();
 }
 
+/// The disk reserve is reached, or about to be.
+pub(super) fn disk_nearly_full() {
+    warn!("the disk is nearly full: new data is refused until you make room or delete data");
+}
+
+/// A nearly full disk has room again.
+pub(super) fn disk_has_room() {
+    info!("the disk has room again");
+}
+
 /// The disk is full.
 pub(super) fn disk_full(metrics: &AtlasMetrics, reason: &str) {
     metrics.writable.set(0);

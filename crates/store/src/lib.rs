@@ -8,8 +8,8 @@
 //! Reading order: `value`, `change`, `command`, `transaction`, `deadlines`, `state`, `engine`
 //! (pure); `disk`, `data_directory`, `log`, `snapshot`, `manifest`, `recovery`, `log_writer`
 //! (files); `queue`, `writer`, `writer_thread`, `combining`, `snapshot_scheduler`,
-//! `early_compaction` (the writer); `watch`, `watch_registry` (watches); `objects`, `tools`;
-//! `replicated` (one node of a cluster, in place of the writer thread).
+//! `early_compaction`, `disk_reserve` (the writer); `watch`, `watch_registry` (watches); `objects`,
+//! `tools`; `replicated` (one node of a cluster, in place of the writer thread).
 
 mod archive;
 mod capped_list;
@@ -21,6 +21,7 @@ mod data_directory;
 mod deadlines;
 mod deps;
 pub mod disk;
+mod disk_reserve;
 mod disk_space;
 mod disk_stall;
 mod dry_run;

@@ -21,8 +21,8 @@ pub(super) struct StoreLimits {
     data_bytes: usize,
     /// What each key counts in addition to its bytes and those of its value.
     entry_bytes: usize,
-    /// On a cluster: the free bytes of the fullest disk that a commit needs, less what was written
-    /// since they were measured.
+    /// The free bytes of the fullest disk that a commit needs, less what was written since they
+    /// were measured. `None` if there is no reserve.
     pub(super) disk_free: Option<u64>,
 }
 
@@ -107,7 +107,7 @@ impl StoreLimits {
         Ok(())
     }
 
-    /// On a cluster: checks that a write leaves the disk reserve.
+    /// Checks that a write leaves the disk reserve.
     fn check_disk(
         &self,
         state: &StoreState,
@@ -174,7 +174,7 @@ impl Store {
         }
     }
 
-    /// Returns how much room the disk of a cluster node has; always enough without a cluster.
+    /// Returns how much room the disk has; always enough if it has no reserve.
     pub fn disk_space(&self) -> DiskSpace {
         self.0.shared.disk_space.lock().own
     }
@@ -192,7 +192,7 @@ impl Store {
     /// Checks that keys with this `headroom` may still grow.
     ///
     /// # Errors
-    /// [`CommandError::Quota`] if the store exceeds its limit by more, and on a cluster
+    /// [`CommandError::Quota`] if the store exceeds its limit by more, and
     /// [`CommandError::DiskNearlyFull`] if their part of the disk reserve is used up.
     pub fn check_headroom(&self, headroom: Headroom) -> Result<(), CommandError> {
         let limits = StoreLimits::of(self.options());
@@ -200,8 +200,7 @@ impl Store {
         self.check_disk_reserve(0, headroom)
     }
 
-    /// On a cluster: checks that so many more bytes leave the disk reserve, for keys that the
-    /// engine lets pass.
+    /// Checks that so many more bytes leave the disk reserve, for keys that the engine lets pass.
     pub(super) fn check_disk_reserve(&self, bytes: usize, headroom: Headroom) -> Result<(), CommandError> {
         let Some(free) = self.0.shared.disk_space.lock().free else { return Ok(()) };
         let snapshot = snapshot::size_of(&self.view().into_state());

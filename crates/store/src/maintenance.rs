@@ -73,6 +73,7 @@ impl StoreWriter {
             let log = self.log_writer.log_bytes();
             self.shared.atlas.aof_size_bytes.set(log as i64);
             self.snapshots.log_room = free.map(|free| free.saturating_add(log));
+            self.update_disk_reserve(free);
         }
     }
 

@@ -72,6 +72,9 @@ impl Store {
 
 impl MetricGroup for AtlasMetrics {
     fn register(of: &Registry) -> Self {
+        let refused = counters(of, "atlas_refused_total", "Commands refused by a limit", &["limit"]);
+        // An alert needs the series before its first refusal.
+        refused.with_label_values(&["disk"]);
         Self {
             aof_bytes: counter(of, "atlas_aof_bytes_total", "Bytes written to the log"),
             aof_size_bytes: gauge(of, "atlas_aof_size_bytes", "Bytes of the log files"),
@@ -115,7 +118,7 @@ impl MetricGroup for AtlasMetrics {
                 "Connections on the TCP port refused or closed by a limit",
                 &["reason"],
             ),
-            refused: counters(of, "atlas_refused_total", "Commands refused by a limit", &["limit"]),
+            refused,
             write_failures: counters(of, "atlas_write_failures_total", "Writes that failed", &["reason"]),
             writable: gauge(of, "atlas_writable", "Whether writes are accepted"),
             watches: gauge(of, "atlas_watches", "Watches"),

@@ -91,10 +91,11 @@ pub enum CommandError {
         /// The largest total size.
         limit: usize,
     },
-    /// The leader of a cluster, or a follower without which it has no majority, needs the rest of
-    /// its disk for its log and its next snapshot.
+    /// The store needs the rest of its disk for its log and its next snapshot. On a cluster, that
+    /// is the leader, or a follower without which it has no majority.
     #[error(
-        "the cluster is nearly out of disk space, on its leader or its followers: make room, or delete data"
+        "the server is nearly out of disk space (on a cluster: its leader or its followers): make room, or \
+         delete data"
     )]
     DiskNearlyFull,
     /// The commit has too many commands.

@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::clock_correction::is_correction;
 use super::disk::Disk;
-use super::disk_space::ClusterDiskSpace;
+use super::disk_space::DiskMeasurement;
 use super::health::SharedHealth;
 use super::limits::StoreLimits;
 use super::metrics::AtlasMetrics;
@@ -38,8 +38,8 @@ pub(super) struct StoreShared {
     pub(super) disk: Arc<dyn Disk>,
     /// On a cluster node: what reads wait for.
     pub(super) reads: Option<ReadGate>,
-    /// On a cluster node: the last measurement of its disk.
-    pub(super) disk_space: Mutex<ClusterDiskSpace>,
+    /// The last measurement for the disk reserve.
+    pub(super) disk_space: Mutex<DiskMeasurement>,
     /// The free bytes of the disk when the gauges were last updated; `u64::MAX` if unknown.
     pub(super) disk_free: AtomicU64,
     /// Cancelled when the writer thread ends.

@@ -18,7 +18,7 @@ use super::log_writer::LogWriteError;
 use super::options::StoreOptions;
 use super::queue::WriterMessage;
 use super::snapshot;
-use super::state::View;
+use super::state::{StoreState, View};
 use super::writer::StoreWriter;
 
 /// The pause between automatic snapshots, as a multiple of the time that the last one took: writing
@@ -35,6 +35,8 @@ pub(super) struct SnapshotScheduler {
     requested: Vec<oneshot::Sender<Result<u64, StoreError>>>,
     /// The revision of the last verified snapshot.
     last: Option<u64>,
+    /// About the bytes of the last one that began, or of the data at the start.
+    pub(super) last_bytes: u64,
     began: Instant,
     took: Duration,
     /// Commits since the last snapshot started.
@@ -44,17 +46,18 @@ pub(super) struct SnapshotScheduler {
 }
 
 impl SnapshotScheduler {
-    /// Creates the schedule of a store at a revision. Commits since its last snapshot count, even
-    /// those of earlier processes.
-    pub(super) fn after(last: Option<u64>, revision: u64) -> Self {
+    /// Creates the schedule of a store. Commits since its last snapshot count, even those of
+    /// earlier processes.
+    pub(super) fn after(last: Option<u64>, state: &StoreState) -> Self {
         Self {
             running: None,
             answers: Vec::new(),
             requested: Vec::new(),
             last,
+            last_bytes: snapshot::size_of(state),
             began: Instant::now(),
             took: Duration::ZERO,
-            commits: revision.saturating_sub(last.unwrap_or(0)),
+            commits: state.revision.saturating_sub(last.unwrap_or(0)),
             log_room: None,
         }
     }
@@ -164,6 +167,7 @@ impl StoreWriter {
             Err(broken) => return refuse(answers, &self.fail(broken).to_string()),
         }
         self.log_writer.snapshot_started();
+        self.snapshots.last_bytes = snapshot::size_of(&self.engine.state);
         // Taken at the time of the last commit: no later record refers to keys that had expired by
         // then.
         let view = View::new(self.engine.state.clone(), self.engine.state.at);

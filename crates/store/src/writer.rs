@@ -9,6 +9,7 @@ use tokio::sync::oneshot;
 
 use super::change::CommitRecord;
 use super::command::StoreWork;
+use super::disk_reserve::DiskWarning;
 use super::engine::CommandEngine;
 use super::error::StoreError;
 use super::events;
@@ -55,6 +56,7 @@ pub(super) struct StoreWriter {
     pub(super) unsynced_since: Option<Instant>,
     /// When starting a new log segment last failed.
     pub(super) rotation_failed: Option<Instant>,
+    pub(super) disk_warning: DiskWarning,
     pub(super) last_maintenance: Instant,
     /// When the writer thread wakes up by itself.
     pub(super) wakes_at: Instant,
@@ -67,7 +69,7 @@ impl StoreWriter {
         log_writer: LogWriter,
         options: StoreOptions,
     ) -> Self {
-        let snapshots = SnapshotScheduler::after(log_writer.last_snapshot(), engine.state.revision);
+        let snapshots = SnapshotScheduler::after(log_writer.last_snapshot(), &engine.state);
         let publisher = Publisher::start(Arc::clone(&shared));
         Self {
             shared,
@@ -81,6 +83,7 @@ impl StoreWriter {
             publisher,
             unsynced_since: None,
             rotation_failed: None,
+            disk_warning: DiskWarning::default(),
             last_maintenance: Instant::now(),
             wakes_at: Instant::now(),
         }
@@ -143,8 +146,7 @@ impl StoreWriter {
             events::refused(&self.shared.atlas, &result);
             done.push(result);
             if let Some(committed) = committed {
-                log::encode(&committed, &mut self.buffer);
-                self.commits.push(committed);
+                self.add(committed);
             }
             // A request that is partly written is finished here, so that its answer can say so.
             if self.buffer.len() >= BATCH_BYTES_MAX || (written > 0 && done.len() == count) {
@@ -174,9 +176,16 @@ impl StoreWriter {
         }
         if let Some(committed) = self.engine.sweep(now_ms, SWEEP_KEYS_MAX) {
             self.shared.atlas.expired_keys.inc_by(committed.changes.len() as u64);
-            log::encode(&committed, &mut self.buffer);
-            self.commits.push(committed);
+            self.add(committed);
         }
+    }
+
+    /// Adds a commit to the batch.
+    fn add(&mut self, committed: CommitRecord) {
+        let before = self.buffer.len();
+        log::encode(&committed, &mut self.buffer);
+        self.engine.limits.note_written(self.buffer.len() - before);
+        self.commits.push(committed);
     }
 
     /// Writes the batch, publishes the new version, and replies.
@@ -219,6 +228,7 @@ impl StoreWriter {
         atlas.pending_write.track(|| self.log_writer.append(&self.buffer))?;
         atlas.aof_bytes.inc_by(self.buffer.len() as u64);
         atlas.commits.inc_by(self.commits.len() as u64);
+        self.shared.disk_space.lock().free = self.engine.limits.disk_free;
         self.buffer.clear();
         // Give back the memory of an unusually large batch.
         self.buffer.shrink_to(BATCH_BYTES_MAX);

@@ -59,6 +59,10 @@ pub trait Disk: Send + Sync + Debug + 'static {
     fn free_bytes(&self, _path: &Path) -> Option<u64> {
         None
     }
+    /// Returns the size of the disk of a path in bytes, if the system knows.
+    fn total_bytes(&self, _path: &Path) -> Option<u64> {
+        None
+    }
     /// Opens a file for random access; creates it if it is missing. `None` if the caller can use
     /// the real file system directly.
     fn pages(&self, _path: &Path) -> Option<io::Result<Box<dyn PageFile>>> {

@@ -54,6 +54,10 @@ impl Disk for RealDisk {
         (disk.f_blocks > 0 && disk.f_frsize > 0).then(|| disk.f_bavail.saturating_mul(disk.f_frsize))
     }
 
+    fn total_bytes(&self, path: &Path) -> Option<u64> {
+        rustix::fs::statvfs(path).ok().map(|disk| disk.f_blocks.saturating_mul(disk.f_frsize))
+    }
+
     fn list(&self, path: &Path) -> io::Result<Vec<PathBuf>> {
         with_descriptor(|| fs::read_dir(path))?.map(|entry| entry.map(|entry| entry.path())).collect()
     }

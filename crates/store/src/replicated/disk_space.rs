@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use super::{Replica, ReplicatedLog};
-use crate::disk_space::{ClusterDiskSpace, DiskSpace};
+use crate::disk_space::{DiskMeasurement, DiskSpace};
 use crate::snapshot;
 
 impl Replica {
@@ -30,7 +30,7 @@ impl Replica {
         let snapshot = snapshot::size_of(&state.committed);
         drop(state);
         let [own, quorum] = [free, of_quorum].map(|free| DiskSpace::of(free, snapshot, log.file_bytes()));
-        *shared.disk_space.lock() = ClusterDiskSpace { own, quorum, free: usable };
+        *shared.disk_space.lock() = DiskMeasurement { own, quorum, free: usable };
         Some(free)
     }
 }

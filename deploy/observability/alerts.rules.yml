@@ -165,13 +165,15 @@ groups:
           runbook: "Publish less or smaller messages, or set the option slow of the topic's namespace to latest."
 
       - alert: HeliosClientsAreEvicted
-        expr: sum without (action) (rate(helios_connection_evictions_total[10m])) > 0
+        expr: >-
+          sum without (action) (rate(helios_connection_evictions_total[10m])) > 0
+          or rate(helios_link_evictions_total[10m]) > 0
         for: 10m
         labels:
           severity: ticket
         annotations:
           summary: "The connections of {{ $labels.instance }} hold more memory than they may"
-          runbook: "Raise connections.memory_max, or block the address that the log names."
+          runbook: "Raise connections.memory_max, or block the address that the log names. A follower names none: its subscribers read too slowly."
 
       - alert: HeliosJobsWaitForWorkers
         expr: >-

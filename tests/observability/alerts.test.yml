@@ -157,10 +157,11 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'helios_connection_evictions_total{job="helios",instance="a",action="close"}', values: '0+5x30'}
+      - {series: 'helios_link_evictions_total{job="helios",instance="b"}', values: '0+5x30'}
     promql_expr_test:
       - expr: count(ALERTS{alertname="HeliosClientsAreEvicted",alertstate="firing"})
         eval_time: 20m
-        exp_samples: [{labels: "{}", value: 1}]
+        exp_samples: [{labels: "{}", value: 2}]
 
   - interval: 1m
     input_series:

@@ -145,9 +145,27 @@ async fn large_http_requests_are_refused_while_others_of_their_address_have_its_
 async fn the_copies_of_an_argument_count() {
     let (server, _gate) = gated_server(|_| {});
     let post = async |body: &Value| call(&server, "POST", "/graphql", "", Some(body), &[]).await.json();
-    let (fits_once, never_fits) = (with_argument(50), with_argument(100));
+    let (fits_once, never_fits) = (with_argument(70), with_argument(130));
     let error = post(&never_fits).await["errors"][0].take();
     assert_eq!(error["message"], "the request takes more than 256 MiB when parsed: send fewer values");
     let mut running = FuturesUnordered::from_iter([post(&fits_once), post(&fits_once)]);
     assert_eq!(running.next().await.unwrap()["errors"][0]["extensions"]["code"], "METHOD_BUSY");
+}
+
+#[tokio::test]
+async fn an_argument_in_a_fragment_counts_as_one_without() {
+    let server = TestServer::start();
+    let query =
+        r#"mutation($lists: JSON) { ...F } fragment F on Mutation { call(method: "a:b", payload: $lists) }"#;
+    let body = json!({ "query": query, "variables": nested_lists(100) });
+    let answer = call(&server, "POST", "/graphql", "", Some(&body), &[]).await.json();
+    assert_eq!(answer["errors"][0]["extensions"]["code"], "METHOD_NOT_FOUND");
+}
+
+#[tokio::test]
+async fn mutations_over_event_streams_share_the_budget_of_http() {
+    let ((server, _gate), body) = (gated_server(|_| {}), with_argument(70));
+    let mut running = FuturesUnordered::from_iter([(); 2].map(|()| event_stream(&server, &body, "close")));
+    let refused = running.next().await.unwrap();
+    assert!(refused.contains("too many large requests"), "{refused}");
 }

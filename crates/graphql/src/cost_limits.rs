@@ -2,7 +2,7 @@
 //! validated, and of its response while that is built. Lists and aliases multiply each other, also
 //! in introspection, which calls no method and so needs no permission.
 
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use async_graphql::async_trait::async_trait;
@@ -30,9 +30,6 @@ const RESPONSE_BYTES_MAX: usize = 128 << 20;
 
 /// What a field or an item of a list counts beside its value, so there are half a million at most.
 const FIELD_BYTES: usize = 256;
-
-/// The copies of an argument while its field runs: that of the library, and the method's payload.
-const ARGUMENT_COPIES: usize = 2;
 
 /// The memory of the variables and literals of a subscription, which it keeps as long as it runs.
 const SUBSCRIPTION_BYTES_MAX: usize = 128 << 10;
@@ -75,8 +72,7 @@ struct ResponseCost {
     bytes: AtomicUsize,
     /// Set by the validation, which is the first to know the client.
     share: OnceLock<MemoryShare>,
-    /// Only a query is given up for lack of memory: it can be repeated.
-    is_query: AtomicBool,
+    operation: OnceLock<OperationType>,
     exceeded: Notify,
 }
 
@@ -101,16 +97,17 @@ impl Extension for RequestCost {
         let size = size.map_err(|text| ServerError::new(text, None))?;
         self.object_bytes.store(size.unresolved_max * FIELD_BYTES, Ordering::Relaxed);
         variable_definitions(document).try_for_each(|it| check_known(&it.var_type.node, context))?;
-        let is = |wanted| has_operation(document, chosen.as_deref(), wanted);
-        self.response.is_query.store(is(OperationType::Query), Ordering::Relaxed);
+        let is = |wanted: &OperationType| has_operation(document, chosen.as_deref(), *wanted);
+        let operation = [OperationType::Query, OperationType::Subscription].into_iter().find(is);
+        self.response.operation.get_or_init(|| operation.unwrap_or(OperationType::Mutation));
         let values = variables.iter().map(|(name, value)| name.len() + memory_of(value)).sum::<usize>();
-        if is(OperationType::Subscription) && values + size.literal_bytes > SUBSCRIPTION_BYTES_MAX {
+        if self.response.is_subscription() && values + size.literal_bytes > SUBSCRIPTION_BYTES_MAX {
             let text = "the variables and literals are too large for a subscription";
             return Err(ServerError::new(text, None));
         }
         // No extension that is left has a meaning.
         request.extensions.clear();
-        let query = query_bytes(&request.query) + size.literal_bytes + ARGUMENT_COPIES * size.argument_bytes;
+        let query = query_bytes(&request.query) + size.literal_bytes + size.argument_bytes;
         let rest = values_bytes(variables.iter()) + chosen.map_or(0, |it| it.len());
         self.parsed_bytes.get_or_init(|| (query, rest));
         next.run(context, request.variables(variables)).await
@@ -122,8 +119,9 @@ impl Extension for RequestCost {
         next: NextValidation<'_>,
     ) -> Result<ValidationResult, Vec<ServerError>> {
         // The data of a request is not in the context of `prepare_request`.
-        let (query, variables) = self.parsed_bytes.get().copied().unwrap_or_default();
-        let memory = OperationMemory::take(context, query, variables).map_err(|refusal| match refusal {
+        let parsed = self.parsed_bytes.get().copied().unwrap_or_default();
+        let memory = OperationMemory::take(context, parsed, self.response.is_subscription());
+        let memory = memory.map_err(|refusal| match refusal {
             RequestMemoryError::Busy => vec![error(BUSY, &refusal.to_string())],
             RequestMemoryError::TooLarge => vec![ServerError::new(refusal.to_string(), None)],
         })?;
@@ -217,8 +215,8 @@ impl ResponseCost {
     /// would go on with the next one.
     async fn count(&self, bytes: usize) {
         let total = self.bytes.fetch_add(bytes, Ordering::Relaxed) + bytes;
-        let is_busy =
-            self.share.get().is_some_and(|it| !it.grow_to(total)) && self.is_query.load(Ordering::Relaxed);
+        // The event of a subscription waits for nothing, so there are few at a time.
+        let is_busy = self.share.get().is_some_and(|it| !it.grow_to(total)) && !self.is_subscription();
         if total > RESPONSE_BYTES_MAX || is_busy {
             self.exceeded.notify_waiters();
             std::future::pending().await
@@ -226,10 +224,18 @@ impl ResponseCost {
     }
 
     fn error(&self) -> ServerError {
-        match self.bytes.load(Ordering::Relaxed) > RESPONSE_BYTES_MAX {
-            true => error(TOO_LARGE, "the response is too large: ask for fewer fields or items"),
-            false => error(BUSY, "the server is building too many large responses: try again"),
+        match (self.bytes.load(Ordering::Relaxed) > RESPONSE_BYTES_MAX, self.operation.get()) {
+            (true, _) => error(TOO_LARGE, "the response is too large: ask for fewer fields or items"),
+            // Not `BUSY`, which says that it is safe to repeat.
+            (false, Some(OperationType::Mutation)) => {
+                error(TOO_LARGE, "the server is building too many large responses: the mutation may have run")
+            }
+            (false, _) => error(BUSY, "the server is building too many large responses: try again"),
         }
+    }
+
+    fn is_subscription(&self) -> bool {
+        self.operation.get() == Some(&OperationType::Subscription)
     }
 }
 

@@ -18,7 +18,7 @@ fn schema(memory: &MemoryBudget) -> Schema {
 }
 
 #[tokio::test]
-async fn only_large_queries_fail_while_others_have_all_the_memory() {
+async fn only_large_responses_fail_while_others_have_all_the_memory() {
     let memory = MemoryBudget::default();
     let (schema, others) = (schema(&memory), memory.share(ClientNetwork::default()));
     let code = async |query: &str| {
@@ -27,7 +27,8 @@ async fn only_large_queries_fail_while_others_have_all_the_memory() {
     };
     assert!(others.grow_to(NETWORK_BYTES_MAX));
     assert_eq!(code("{ long }").await, Some(BUSY.into()));
-    assert_eq!((code("{ short }").await, code("mutation { long }").await), (None, None));
+    assert_eq!((code("{ short }").await, code("mutation { long }").await), (None, Some(TOO_LARGE.into())));
+    assert_eq!(code("mutation { short }").await, None);
     drop(others);
     assert_eq!(code("{ long }").await, None);
     assert!(memory.share(ClientNetwork::default()).grow_to(NETWORK_BYTES_MAX), "all of it was given back");

@@ -10,7 +10,7 @@ use async_graphql::parser::types::{
 };
 use async_graphql::{Name, Positioned, Value, Variables};
 
-use super::request_memory::allocated_bytes;
+use super::request_memory::copies_bytes;
 
 /// Levels of fields and fragments, as the library allows.
 const LEVELS_MAX: usize = 32;
@@ -47,14 +47,14 @@ pub(crate) struct QuerySize {
     pub(crate) unresolved_max: usize,
     /// The memory of the literals in all its operations and fragments.
     pub(crate) literal_bytes: usize,
-    /// The memory of all arguments, with their variables filled in.
+    /// The memory of the copies of all arguments, with their variables filled in.
     pub(crate) argument_bytes: usize,
 }
 
 #[derive(Default)]
 struct VariableUse {
     bytes: usize,
-    allocated_bytes: usize,
+    copies_bytes: usize,
     times: usize,
 }
 
@@ -101,16 +101,15 @@ pub(crate) fn check_expansion(
     for (name, value) in variables.iter().chain(defaults()) {
         let used = left.variables.entry(name).or_default();
         used.bytes = used.bytes.max(memory_of(value));
-        used.allocated_bytes = used.allocated_bytes.max(allocated_bytes(value));
+        used.copies_bytes = used.copies_bytes.max(copies_bytes(value));
     }
     variable_definitions(document).try_for_each(|it| left.directives(&it.directives))?;
-    // Fragments are validated by themselves too, also those that nobody spreads.
-    let fragments = document.fragments.values().map(|it| (&it.node.directives, &it.node.selection_set));
-    for (directives, set) in operations().map(|it| (&it.directives, &it.selection_set)).chain(fragments) {
-        left.directives(directives)?;
-        left.object(&set.node, 0)?;
-    }
-    Ok(left.size)
+    operations().try_for_each(|it| left.definition(&it.directives, &it.selection_set.node))?;
+    let argument_bytes = left.size.argument_bytes;
+    // Fragments are validated by themselves too, also those that nobody spreads, but do not run so.
+    let mut fragments = document.fragments.values().map(|it| &it.node);
+    fragments.try_for_each(|it| left.definition(&it.directives, &it.selection_set.node))?;
+    Ok(QuerySize { argument_bytes, ..left.size })
 }
 
 /// The variable definitions of all operations of the document.
@@ -121,6 +120,11 @@ pub(crate) fn variable_definitions(
 }
 
 impl<'a> Expansion<'a> {
+    fn definition(&mut self, directives: &[Positioned<Directive>], set: &'a SelectionSet) -> Checked {
+        self.directives(directives)?;
+        self.object(set, 0)
+    }
+
     fn object(&mut self, set: &'a SelectionSet, level: usize) -> Checked {
         let mut object = ObjectSelections::default();
         self.selection_set(set, &mut object, (level, 0))?;
@@ -213,14 +217,14 @@ impl<'a> Expansion<'a> {
             if let Some(used) = self.variables.get_mut(&name) {
                 used.times += 1;
                 bytes += used.bytes;
-                self.size.argument_bytes += used.allocated_bytes;
+                self.size.argument_bytes += used.copies_bytes;
                 free += if used.times <= 2 { used.bytes } else { 0 };
             }
             variables += 1;
             Ok::<_, Infallible>(Value::Null)
         });
         let too_large = "the arguments are too large with each use of a variable or a fragment counted";
-        self.size.argument_bytes += allocated_bytes(&literal);
+        self.size.argument_bytes += copies_bytes(&literal);
         let literal = memory_of(&literal);
         self.size.literal_bytes += literal;
         bytes += literal;

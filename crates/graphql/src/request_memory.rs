@@ -1,5 +1,5 @@
 //! The memory of parsed requests, which can be a hundred times that of their text. It is charged
-//! to their connection. Plain HTTP has none, so there all requests share a budget.
+//! to their connection. All requests over HTTP share a budget, unless they are subscriptions.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -74,20 +74,27 @@ impl OperationMemory {
     /// Counts the bytes of a parsed query and of its variables.
     pub(crate) fn take(
         context: &ExtensionContext<'_>,
-        query: usize,
-        variables: usize,
+        (query, variables): (usize, usize),
+        is_subscription: bool,
     ) -> Result<Self, RequestMemoryError> {
-        let admission = context.data_opt::<Admission>().map(|it| &it.0);
-        if let Some(connection) = context.data_opt::<MemoryCharge>() {
-            // An event stream, which must not keep the budget for as long as it lasts.
-            admission.inspect(|share| share.release());
-            let charge = connection.another(OPERATION_BYTES + query + variables);
-            return Ok(Self { _charge: Some(charge), _share: None });
-        }
-        let Some(admission) = admission else { return Ok(Self::default()) };
-        let share = admission.another();
-        reserve(&share, query, admission.bytes())?;
-        Ok(Self { _charge: None, _share: Some(share) })
+        let connection = context.data_opt::<MemoryCharge>();
+        let share = match context.data_opt() {
+            Some(Admission(admission)) if is_subscription && connection.is_some() => {
+                // Its event stream must not keep the budget for as long as it lasts.
+                admission.release();
+                None
+            }
+            Some(Admission(admission)) => {
+                let share = admission.another();
+                reserve(&share, query, admission.bytes())?;
+                Some(share)
+            }
+            None => None,
+        };
+        Ok(Self {
+            _charge: connection.map(|it| it.another(OPERATION_BYTES + query + variables)),
+            _share: share,
+        })
     }
 }
 
@@ -112,8 +119,14 @@ pub(crate) fn values_bytes<'a>(
     values.map(|(name, value)| name.as_ref().len() + allocated_bytes(value)).sum()
 }
 
+/// About the memory of the two copies of an argument while its field runs: that of the library,
+/// which has no spare capacity, and the payload of the method.
+pub(crate) fn copies_bytes(value: &Value) -> usize {
+    memory_of(value) + allocated_bytes(value)
+}
+
 /// About the memory of a value, with the spare capacity of its lists and objects.
-pub(crate) fn allocated_bytes(value: &Value) -> usize {
+fn allocated_bytes(value: &Value) -> usize {
     memory_of(value) + containers(value) * CONTAINER_BYTES
 }
 

@@ -38,7 +38,9 @@ thread_local! {
 enum Conversation {
     /// The client has spoken last.
     Asked,
-    /// The leader has spoken last, at this time.
+    /// The leader has spoken last, and the client has not taken it all yet.
+    Answering,
+    /// The leader has spoken last, and the client has taken it at this time.
     Answered(Instant),
     /// Only the leader can tell.
     WebSocket,
@@ -114,6 +116,12 @@ impl Conversation {
         is_websocket
     }
 
+    fn client_blocks(&mut self, is_blocked: bool) {
+        if matches!(self, Self::Answering | Self::Answered(_)) {
+            *self = if is_blocked { Self::Answering } else { Self::Answered(Instant::now()) };
+        }
+    }
+
     fn is_over(self) -> bool {
         matches!(self, Self::Answered(at) if at.elapsed() >= PAUSE)
     }
@@ -128,10 +136,10 @@ async fn copy_both(
     // In a fan-out, whatever is outside this task is a cache miss for each delivery: the halves of
     // `split`, and the conversation, which no longer changes once it is a WebSocket.
     let (client, leader, mut is_websocket) = (Mutex::new(client), Mutex::new(leader), false);
-    let mut up = pin!(copy(&client, &leader, |_| conversation.lock().client_sent()));
-    let mut down = pin!(copy(&leader, &client, |bytes| {
-        is_websocket = is_websocket || conversation.lock().leader_sent(bytes);
-    }));
+    let mut up = pin!(copy(&client, &leader, |_| conversation.lock().client_sent(), drop));
+    let answered = |bytes: &[u8]| is_websocket = is_websocket || conversation.lock().leader_sent(bytes);
+    let mut down =
+        pin!(copy(&leader, &client, answered, |is_blocked| conversation.lock().client_blocks(is_blocked)));
     // After an error, nobody is there for the other direction. But a leader that reads no more may
     // have answered.
     tokio::select! {
@@ -144,11 +152,13 @@ async fn copy_both(
     }
 }
 
-/// Copies until the end, and passes that on.
+/// Copies until the end, and passes that on. `blocked` learns when a write begins to wait, and when
+/// it is done.
 pub(crate) async fn copy(
     from: &Mutex<impl AsyncRead + Unpin>,
     to: &Mutex<impl AsyncWrite + Unpin>,
     mut arrived: impl FnMut(&[u8]),
+    blocked: impl Fn(bool),
 ) -> io::Result<()> {
     while let Some(rest) =
         poll_fn(|cx| poll_copy(cx, Pin::new(&mut *from.lock()), Pin::new(&mut *to.lock()), &mut arrived))
@@ -160,8 +170,10 @@ pub(crate) async fn copy(
             ready!(pin!(to.write_all_buf(&mut rest)).poll(cx))?;
             Pin::new(to).poll_flush(cx)
         });
+        blocked(true);
         // Boxed, so that only a blocked connection has a timer.
         Box::pin(timeout(STALLED, write)).await??;
+        blocked(false);
     }
     // With TLS, a shutdown writes close_notify, and can block.
     Box::pin(timeout(STALLED, poll_fn(|cx| Pin::new(&mut *to.lock()).poll_shutdown(cx)))).await?
@@ -266,5 +278,18 @@ mod tests {
         let mut answer = String::new();
         client.read_to_string(&mut answer).await.unwrap();
         assert_eq!(answer, "answer");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_that_stops_waits_for_a_client_that_is_slow_to_take_its_answer() {
+        let ((mut client, here), (there, mut leader)) = (duplex(2), duplex(100));
+        leader.write_all(b"answer").await.unwrap();
+        let (began, mut answer) = (Instant::now(), String::new());
+        let read = async {
+            sleep(5 * PAUSE).await;
+            client.read_to_string(&mut answer).await.unwrap();
+        };
+        tokio::join!(join(here, there, async {}, close()), read);
+        assert!(answer == "answer" && began.elapsed() < LAST_ANSWER, "{answer}");
     }
 }

@@ -45,15 +45,14 @@ async fn copy_both(
 ) -> io::Result<()> {
     let has_sent = AtomicBool::new(false);
     let mut requests = pin!(async {
-        match copy(client, leader, |_| has_sent.store(true, Ordering::Relaxed)).await {
+        match copy(client, leader, |_| has_sent.store(true, Ordering::Relaxed), drop).await {
             Err(error) if error.kind() != io::ErrorKind::BrokenPipe => error,
             // Answers may follow, also from a leader that reads no more.
             _ => std::future::pending().await,
         }
     });
-    let mut answers = pin!(copy(leader, client, |bytes| {
-        answered_bytes.fetch_add(bytes.len(), Ordering::Relaxed);
-    }));
+    let count = |bytes: &[u8]| _ = answered_bytes.fetch_add(bytes.len(), Ordering::Relaxed);
+    let mut answers = pin!(copy(leader, client, count, drop));
     tokio::select! {
         error = &mut requests => return Err(error),
         ended = &mut answers => return ended,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
@@ -15,6 +15,7 @@ use super::commands::{COMMANDS, CommandKind};
 use super::pending_logins::PendingLogin;
 use super::port::PortState;
 use super::prefetch::Prefetcher;
+use super::read_ahead::write_reading_ahead;
 use super::request::{self, Args, ParseProgress, Parsed, RequestLimits};
 use super::session::RedisSession;
 use base::TimeSlice;
@@ -57,6 +58,8 @@ pub(super) struct RedisConnection<S> {
     /// The protocol of the client, once it is known.
     protocol: Option<Protocol>,
     pub(super) buffer: BytesMut,
+    /// Whether the buffer has grown while responses were sent, and was not processed since.
+    has_read_ahead: bool,
     progress: ParseProgress,
     prefetcher: Prefetcher,
     /// Bytes of the buffer that are known to contain no line break.
@@ -87,6 +90,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             pending_login,
             protocol: None,
             buffer: BytesMut::new(),
+            has_read_ahead: false,
             progress: ParseProgress::default(),
             prefetcher: Prefetcher::default(),
             searched: 0,
@@ -137,7 +141,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
                 None => std::future::pending().await,
             }
         });
-        while !self.closing.is_cancelled() {
+        while !self.has_read_ahead && !self.closing.is_cancelled() {
             let answers = &mut self.batch.answers;
             let messages = async {
                 match &self.session.subscriptions {
@@ -161,7 +165,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
                 }
             }
         }
-        Ok(false)
+        Ok(self.has_read_ahead)
     }
 
     /// How long to wait for the next bytes. A subscriber may be silent for ever.
@@ -185,10 +189,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             return Ok(());
         }
         let (limit, answers) = (self.timeout(), &mut self.batch.answers.bytes);
-        let write = async {
-            self.stream.write_all(answers).await?;
-            self.stream.flush().await
+        let (received, authenticated) = (self.buffer.len(), self.session.authenticated);
+        let has_room = |buffer: &BytesMut| {
+            authenticated && buffer.len() < AUTHENTICATED_LIMITS.bytes && !self.closing.is_cancelled()
         };
+        let write = write_reading_ahead(&mut self.stream, answers, &mut self.buffer, has_room);
         let grace = async {
             self.closing.cancelled().await;
             self.port.drain.wait_for_reader().await;
@@ -205,6 +210,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
                 return Err(io::ErrorKind::TimedOut.into());
             }
         }
+        self.has_read_ahead |= self.buffer.len() > received;
         self.response_bytes += answers.len();
         answers.clear();
         answers.shrink_to(IDLE_BYTES);
@@ -215,6 +221,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
     /// sent.
     async fn work(&mut self, slice: &mut TimeSlice) -> bool {
         let (mut more, mut requests) = (true, 0_usize);
+        self.has_read_ahead = false;
         while more && !self.session.closing && !self.batch.is_full() {
             more = match self.protocol() {
                 Some(Protocol::Redis) => self.request().await,

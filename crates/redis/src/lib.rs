@@ -32,6 +32,7 @@ mod plugins;
 mod port;
 mod prefetch;
 mod publish;
+mod read_ahead;
 mod relay;
 mod request;
 mod scan;

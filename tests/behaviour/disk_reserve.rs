@@ -1,30 +1,40 @@
 //! The disk reserve of a server without a cluster.
 
 use std::fs;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
 
 use serde_json::json;
 
 use crate::cluster_disks::{set_large, small_disk, use_disk};
 use crate::cluster_nodes::{Cluster, ask, wait_for};
 
-/// One server, as member 0, on the smallest disk that has a reserve, if this user may make that.
+/// One server, as member 0, on a disk that is large enough for a reserve, if this user may make that.
 fn alone(program: &'static str, free_mib: u64) -> Option<Cluster> {
     let mut alone = Cluster::planned(program, "");
-    use_disk(&mut alone.members[0], 128, free_mib).then_some(())?;
+    let backups = alone.members[0].directory.join("backups").display().to_string();
+    alone.configure(&format!("backup.to = {backups:?}"));
+    use_disk(&mut alone.members[0], free_mib.max(128), free_mib).then_some(())?;
     alone.launch(0, &[]);
     Some(alone)
+}
+
+/// Adds values until they are refused. Returns their number.
+fn fill(server: &Cluster) -> usize {
+    let mut stored = 0;
+    // The log may still take some of the room.
+    wait_for("it is full for good", || {
+        stored += (stored..).map_while(|key| set_large(server, &format!("key{key}"))).count();
+        server.log(0).contains("is nearly full").then_some(())
+    });
+    stored
 }
 
 #[test]
 fn a_client_cannot_fill_the_disk_so_that_nothing_can_be_deleted() {
     let Some(server) = alone("serve", 64) else { return };
-    let mut stored = 0;
     server.login(0);
-    // The log may still take some of the room.
-    wait_for("it is full for good", || {
-        stored += (stored..stored + 20).map_while(|key| set_large(&server, &format!("key{key}"))).count();
-        server.log(0).contains("is nearly full").then_some(())
-    });
+    let stored = fill(&server);
     assert!((16..40).contains(&stored), "{stored}");
     let (_, health) = server.http(0, "GET /health", &server.login(0), &json!({})).unwrap();
     assert!(health.to_string().contains("the disk is nearly full"), "{health}");
@@ -52,6 +62,57 @@ fn a_deletion_makes_room_although_the_log_is_short() {
     wait_for("it is full", || ask(&store.members[0].clients, &keys.next()?).ok().filter(|it| it != "+OK"));
     assert_eq!(store.ask(0, "FLUSHALL"), "+OK");
     wait_for("there is room", || set_large(&store, "after"));
+}
+
+#[test]
+fn deletions_leave_room_for_the_snapshot() {
+    let Some(store) = alone("atlas", 200) else { return };
+    // In the log, such a key takes six times as much as in a snapshot.
+    let keys = |batch: usize| (0..50).map(move |number| format!("{batch}-{number}{}", "\u{1}".repeat(4_000)));
+    let mut port = BufReader::new(TcpStream::connect(&store.members[0].clients).unwrap());
+    let mut are_taken = |commands: String| {
+        port.get_mut().write_all(commands.as_bytes()).unwrap();
+        let answers = port.by_ref().lines().take(commands.lines().count());
+        answers.filter(|answer| answer.as_ref().unwrap().starts_with('-')).count() == 0
+    };
+    for batch in 0..55 {
+        let set = || keys(batch).map(|key| format!("SET {key} 1\r\n")).collect();
+        wait_for("there is room", || are_taken(set()).then_some(()));
+    }
+    // So the snapshot takes a while, and hardly fits.
+    fill(&store);
+    assert!(are_taken((0..55).flat_map(keys).map(|key| format!("DEL {key}\r\n")).collect()));
+    assert!(!store.log(0).contains("the disk is full"));
+}
+
+#[test]
+fn a_snapshot_that_did_not_fit_is_made_once_it_does() {
+    let Some(store) = alone("atlas", 256) else { return };
+    for number in 0..24 + 40 {
+        wait_for("there is room", || set_large(&store, &format!("key{}", number % 24)));
+    }
+    let other = small_disk(&store.members[0]).join("other");
+    // It must not see a disk on which the snapshot still fits.
+    store.signal(0, "-STOP");
+    fs::write(&other, vec![0; 221 << 20]).unwrap();
+    store.signal(0, "-CONT");
+    assert!(ask(&store.members[0].clients, "SAVE").unwrap().starts_with('-'));
+    // Enough for the snapshot. The reserve is there once the log is gone.
+    fs::File::options().write(true).open(other).unwrap().set_len(195 << 20).unwrap();
+    wait_for("it compacts", || store.log(0).contains("a snapshot was written").then_some(()));
+    wait_for("there is room", || set_large(&store, "after"));
+}
+
+#[test]
+fn backups_on_the_same_disk_leave_the_reserve() {
+    let Some(server) = alone("serve", 64) else { return };
+    let token = server.login(0);
+    (0..10).for_each(|number| set_large(&server, &format!("key{number}")).unwrap());
+    let backup = || server.http(0, "POST /api/v1/rpc/backups:create", &token, &json!({})).unwrap();
+    assert_eq!(backup().0, 200);
+    let (_, refusal) = (0..8).map(|_| backup()).find(|(status, _)| *status != 200).unwrap();
+    assert!(refusal.to_string().contains("reserve of the store"), "{refusal}");
+    set_large(&server, "after").unwrap();
 }
 
 #[test]

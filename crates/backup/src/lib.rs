@@ -40,6 +40,14 @@ pub enum BackupSource {
 }
 
 impl BackupSource {
+    /// Checks that so many more `bytes` of backups would not make a running store refuse writes.
+    fn check_reserve(&self, directory: &Path, bytes: fn(&Store) -> usize) -> Result<(), ToolError> {
+        match self {
+            Self::Files(_) => Ok(()),
+            Self::Store(store) => tools::check_reserve(store, directory, bytes(store) as u64),
+        }
+    }
+
     /// Whether the backup of this name is of this source's history. [`Backups::keep_newest`] leaves
     /// the others alone.
     pub fn manages(&self, name: &str) -> bool {
@@ -118,7 +126,10 @@ impl Backups {
             Place::Directory(directory) => {
                 tools::make_data_dir(directory).map_err(BackupError::file(directory))?;
                 let (new, done) = (directory.join(format!(".{name}")), directory.join(&name));
+                source.check_reserve(directory, |store| store.view().bytes())?;
                 let made = make(&new).and_then(|problem| {
+                    // With the log and the universes, it can be much larger than the data.
+                    source.check_reserve(directory, |_| 0)?;
                     // Flushed before older backups are deleted in its favour.
                     let flush = |()| fs::File::open(directory)?.sync_all();
                     fs::rename(&new, &done)

@@ -95,7 +95,7 @@ pub enum AccountError {
     /// The disk is full.
     #[error("the disk is full")]
     DiskFull,
-    /// The rest of the disks of a cluster is reserved. The text says what to do.
+    /// The rest of the disk is reserved. The text says what to do.
     #[error("{0}")]
     DiskNearlyFull(String),
     /// The disk has failed or the leader has changed before the change was confirmed.

@@ -6,7 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use accounts::{AuditCaller, AuditEntry, AuditLog};
 use jobs::{Enqueued, PendingTransaction};
-use store::{AtomicCommit, Command, CommitOutcome, Expiry, Store, Transaction, Value, View};
+use store::{
+    AtomicCommit, Command, CommandError, CommitOutcome, Expiry, Store, StoreError, Transaction, Value, View,
+};
 use tokio::sync::oneshot;
 
 use crate::actor::Actor;
@@ -245,7 +247,7 @@ impl RecordStore {
             CommitOutcome::Conflict { .. } => {
                 Err(ResearchError::Conflict("another process writes to the audit log".to_owned()))
             }
-            CommitOutcome::Refused { refusal, .. } => Err(ResearchError::Full(refusal.to_string())),
+            CommitOutcome::Refused { refusal, .. } => Err(refused(refusal)),
         }
     }
 
@@ -279,9 +281,16 @@ impl RecordStore {
     }
 }
 
+fn refused(refusal: CommandError) -> ResearchError {
+    match refusal {
+        CommandError::DiskNearlyFull => ResearchError::Store(StoreError::Refused(refusal)),
+        _ => ResearchError::Full(refusal.to_string()),
+    }
+}
+
 fn check_accepted(outcome: CommitOutcome) -> Result<(), ResearchError> {
     match outcome {
-        CommitOutcome::Refused { refusal, .. } => Err(ResearchError::Full(refusal.to_string())),
+        CommitOutcome::Refused { refusal, .. } => Err(refused(refusal)),
         _ => Ok(()),
     }
 }

@@ -118,7 +118,7 @@ fn not_persisted(error: SessionStorageError) -> MethodError {
         SessionStorageError::Unavailable => ErrorCode::StoreUnavailable.into(),
         SessionStorageError::Refused => MethodError::of(
             ErrorCode::StoreUnavailable,
-            "The request cannot be stored: the store is full, or sessions have reached their quota",
+            "The request cannot be stored: the store or its disk is full, or sessions have reached their quota",
         ),
     }
 }

@@ -48,9 +48,9 @@ impl Store {
         }
         let queue = &self.0.shared.queue;
         let Some(_turn) = self.0.combining.try_lock_for(TURN_WAIT) else { return false };
-        // The writer thread may be flushing: nobody waits for it.
+        // The writer thread may be flushing: nobody waits for it, nor for a snapshot.
         let Some(mut locked) = self.0.writer.try_lock() else { return false };
-        let Some(mut writer) = locked.take() else { return false };
+        let Some(mut writer) = locked.take_if(|writer| !writer.may_stall()) else { return false };
         let messages = queue.take_quiet();
         if !messages.is_empty() {
             writer.process(messages);

@@ -1,4 +1,5 @@
-//! Measures the disk of a store without a cluster, for its [disk reserve](crate::DiskSpace).
+//! The [disk reserve](crate::DiskSpace) of a store without a cluster: measures the disk, and stalls
+//! the writes that cannot be refused.
 
 use std::time::{Duration, Instant};
 
@@ -12,6 +13,12 @@ const DISK_BYTES_MIN: u64 = 4 * RESERVE;
 
 /// How long a compaction may take to make room before a nearly full disk is logged.
 const PATIENCE: Duration = Duration::from_secs(5);
+
+/// The room beside a snapshot below which writes wait for it. Clients can grow nothing there.
+const STALL_BYTES: u64 = RESERVE * 3 / 8;
+
+/// Below that, so many bytes of a batch are written before it is decided whether to compact.
+const UNWRITTEN_BYTES_MAX: usize = 1 << 20;
 
 /// What the log has said about a nearly full disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -36,6 +43,33 @@ impl StoreWriter {
         self.engine.limits.disk_free = free;
         *self.shared.disk_space.lock() = DiskMeasurement { own, quorum: DiskSpace::Enough, free };
         self.disk_warning.update(own);
+    }
+
+    /// At the end of the reserve, waits for a compaction (a write stall). Deletions and expiry are
+    /// never refused, and their records can be larger than what they remove: they would take the
+    /// room of the snapshot, and then none would ever fit.
+    pub(super) fn stall_for_snapshot(&mut self) {
+        if self.has_less_spare_than(STALL_BYTES)
+            && (self.snapshots.is_running()
+                || self.compaction_is_due()
+                || self.buffer.len() > UNWRITTEN_BYTES_MAX)
+        {
+            self.commit();
+            self.snapshot_if_due(&self.shared.health.get());
+            self.finish_snapshot();
+        }
+    }
+
+    /// Whether the next requests may lead to a write stall.
+    pub(super) fn may_stall(&self) -> bool {
+        self.has_less_spare_than(RESERVE)
+    }
+
+    /// Whether fewer bytes are free beside the running snapshot, or else the next one.
+    fn has_less_spare_than(&self, bytes: u64) -> bool {
+        let snapshot =
+            self.snapshots.running().map_or_else(|| snapshot::size_of(&self.engine.state), |it| it.bytes);
+        self.engine.limits.disk_free.is_some_and(|free| free < snapshot + bytes)
     }
 }
 

@@ -7,6 +7,10 @@ use super::headroom::Headroom;
 /// What the application must leave free beside the room for a snapshot, in bytes.
 pub(crate) const RESERVE: u64 = 32 << 20;
 
+/// With less room beside a snapshot, a disk is nearly full. It is more than the reserve, because a
+/// large value is refused before that is reached.
+pub(crate) const NEARLY_FULL_BYTES: u64 = RESERVE + RESERVE / 2;
+
 /// On a disk that is short of space: the bytes of the log that make a snapshot worthwhile.
 pub const RECLAIMABLE_MIN: u64 = 8 << 20;
 
@@ -29,8 +33,7 @@ impl DiskSpace {
     /// Compares the bytes that are free with those of the next snapshot, and of the log.
     pub(crate) fn of(free: u64, snapshot: u64, log: u64) -> Self {
         match free.saturating_sub(snapshot) {
-            // Above the reserve, because a large value is refused before that is reached.
-            spare if spare < RESERVE + RESERVE / 2 => Self::NearlyFull,
+            spare if spare < NEARLY_FULL_BYTES => Self::NearlyFull,
             spare if spare < 2 * RESERVE + log => Self::Short,
             _ => Self::Enough,
         }

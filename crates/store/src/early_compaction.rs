@@ -1,10 +1,15 @@
 //! Early compaction of a store without a cluster, on a disk that is short of space. Once a snapshot
 //! no longer fits, the log only grows, until not even a deletion can be written.
 
+use std::time::Duration;
+
 use super::disk_space::{DiskSpace, RECLAIMABLE_MIN};
 use super::health::Health;
 use super::snapshot;
 use super::writer::StoreWriter;
+
+/// The time after a failed snapshot until the next attempt.
+const RETRY: Duration = Duration::from_secs(5);
 
 /// A disk that is short of space.
 struct Shortage {
@@ -16,7 +21,12 @@ struct Shortage {
 impl StoreWriter {
     /// Whether a snapshot is due because of the disk.
     pub(super) fn compaction_is_due(&self) -> bool {
-        let grown = self.log_writer.bytes_since_snapshot();
+        let grown = match self.shared.save_failed() {
+            false => self.log_writer.bytes_since_snapshot(),
+            true if self.snapshots.age() < RETRY => return false,
+            // It has reclaimed nothing, and refused writes will not make another one due.
+            true => self.log_writer.log_bytes(),
+        };
         let deleted = self.snapshots.last_bytes.saturating_sub(snapshot::size_of(&self.engine.state));
         if grown + deleted <= RECLAIMABLE_MIN {
             return false;

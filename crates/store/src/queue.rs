@@ -24,8 +24,8 @@ pub(super) enum WriterMessage {
     Sync { answer: oneshot::Sender<Result<(), StoreError>> },
     /// Write a snapshot and return its revision.
     Snapshot { answer: oneshot::Sender<Result<u64, StoreError>> },
-    /// A snapshot was written, or failed.
-    SnapshotDone { revision: u64, written: Result<u64, String>, took: Duration },
+    /// The snapshot of this revision was written, or failed.
+    SnapshotDone { revision: u64 },
     /// Use the schedule of snapshots in these options from now on.
     Reschedule(Box<StoreOptions>),
     /// Execute the queued requests, then stop.

@@ -18,24 +18,26 @@ use super::log_writer::LogWriteError;
 use super::options::StoreOptions;
 use super::queue::WriterMessage;
 use super::snapshot;
-use super::state::{StoreState, View};
+use super::state::View;
 use super::writer::StoreWriter;
 
 /// The pause between automatic snapshots, as a multiple of the time that the last one took: writing
 /// snapshots must not become the main work.
 const PAUSE_FACTOR: u32 = 10;
 
+const PANICKED: &str = "the snapshot thread panicked";
+
 /// The schedule of snapshots, owned by the writer.
 #[derive(Debug)]
 pub(super) struct SnapshotScheduler {
-    running: Option<JoinHandle<()>>,
+    running: Option<RunningSnapshot>,
     /// Callers who wait for the running snapshot.
     answers: Vec<oneshot::Sender<Result<u64, StoreError>>>,
     /// Callers of later requests; their writes may not be in the running snapshot.
     requested: Vec<oneshot::Sender<Result<u64, StoreError>>>,
     /// The revision of the last verified snapshot.
     last: Option<u64>,
-    /// About the bytes of the last one that began, or of the data at the start.
+    /// About its bytes.
     pub(super) last_bytes: u64,
     began: Instant,
     took: Duration,
@@ -45,19 +47,29 @@ pub(super) struct SnapshotScheduler {
     pub(super) log_room: Option<u64>,
 }
 
+/// A snapshot that is being written.
+#[derive(Debug)]
+pub(super) struct RunningSnapshot {
+    pub(super) revision: u64,
+    /// About the bytes that it will have.
+    pub(super) bytes: u64,
+    /// Returns the length of the file or the reason for a failure, and the time it took.
+    thread: JoinHandle<(Result<u64, String>, Duration)>,
+}
+
 impl SnapshotScheduler {
-    /// Creates the schedule of a store. Commits since its last snapshot count, even those of
-    /// earlier processes.
-    pub(super) fn after(last: Option<u64>, state: &StoreState) -> Self {
+    /// Creates the schedule of a store at a revision. Commits since its last snapshot count, even
+    /// those of earlier processes.
+    pub(super) fn after(last: Option<u64>, last_bytes: u64, revision: u64) -> Self {
         Self {
             running: None,
             answers: Vec::new(),
             requested: Vec::new(),
             last,
-            last_bytes: snapshot::size_of(state),
+            last_bytes,
             began: Instant::now(),
             took: Duration::ZERO,
-            commits: state.revision.saturating_sub(last.unwrap_or(0)),
+            commits: revision.saturating_sub(last.unwrap_or(0)),
             log_room: None,
         }
     }
@@ -68,6 +80,15 @@ impl SnapshotScheduler {
 
     pub(super) fn is_running(&self) -> bool {
         self.running.is_some()
+    }
+
+    pub(super) fn running(&self) -> Option<&RunningSnapshot> {
+        self.running.as_ref()
+    }
+
+    /// The time since the last one began.
+    pub(super) fn age(&self) -> Duration {
+        self.began.elapsed()
     }
 
     /// Whether snapshots have taken at most their share of the time.
@@ -84,7 +105,7 @@ impl SnapshotScheduler {
     pub(super) fn wait(&mut self) {
         if let Some(running) = self.running.take() {
             // If the thread died, the next start deletes its temporary file.
-            let _ = running.join();
+            let _ = running.thread.join();
         }
     }
 }
@@ -167,29 +188,30 @@ impl StoreWriter {
             Err(broken) => return refuse(answers, &self.fail(broken).to_string()),
         }
         self.log_writer.snapshot_started();
-        self.snapshots.last_bytes = snapshot::size_of(&self.engine.state);
         // Taken at the time of the last commit: no later record refers to keys that had expired by
         // then.
         let view = View::new(self.engine.state.clone(), self.engine.state.at);
         let disk = Arc::clone(&self.shared.disk);
         let (shared, directory) = (Arc::clone(&self.shared), self.options.data_dir.clone());
+        let (revision, bytes) = (view.revision(), snapshot::size_of(&self.engine.state));
         let work = move || {
-            let (began, revision) = (Instant::now(), view.revision());
+            let began = Instant::now();
             let written =
                 panic::catch_unwind(AssertUnwindSafe(|| write_and_verify(&*disk, &directory, &view)));
             let written = match written {
                 Ok(written) => written.map_err(|error| error.to_string()),
-                Err(_) => Err("the snapshot thread panicked".to_owned()),
+                Err(_) => Err(PANICKED.to_owned()),
             };
             let took = began.elapsed();
             drop(view);
             // The store may be closed by now; the next start finds a snapshot that the manifest
             // does not list.
-            let _ = shared.queue.push(WriterMessage::SnapshotDone { revision, written, took });
+            let _ = shared.queue.push(WriterMessage::SnapshotDone { revision });
+            (written, took)
         };
         match thread::Builder::new().name("atlas-snapshot".into()).spawn(work) {
-            Ok(running) => {
-                self.snapshots.running = Some(running);
+            Ok(thread) => {
+                self.snapshots.running = Some(RunningSnapshot { revision, bytes, thread });
                 self.snapshots.answers = answers;
                 self.snapshots.commits = 0;
             }
@@ -197,9 +219,10 @@ impl StoreWriter {
         }
     }
 
-    /// Adds a finished snapshot to the manifest, or reports why it failed.
-    pub(super) fn snapshot_done(&mut self, revision: u64, written: Result<u64, String>, took: Duration) {
-        self.snapshots.wait();
+    /// Waits for the running snapshot and adds it to the manifest, or reports why it failed.
+    pub(super) fn finish_snapshot(&mut self) {
+        let Some(RunningSnapshot { revision, bytes, thread }) = self.snapshots.running.take() else { return };
+        let (written, took) = thread.join().unwrap_or_else(|_| (Err(PANICKED.to_owned()), Duration::ZERO));
         self.snapshots.took = took;
         let counted = written.and_then(|bytes| {
             let noted = self.shared.atlas.pending_write.track(|| self.log_writer.snapshot_done(revision));
@@ -207,10 +230,10 @@ impl StoreWriter {
             Ok(bytes)
         });
         match &counted {
-            Ok(bytes) => {
-                self.snapshots.last = Some(revision);
+            Ok(length) => {
+                (self.snapshots.last, self.snapshots.last_bytes) = (Some(revision), bytes);
                 self.shared.saved(revision);
-                events::snapshot_written(&self.shared.atlas, revision, *bytes, took);
+                events::snapshot_written(&self.shared.atlas, revision, *length, took);
             }
             Err(reason) => {
                 self.shared.snapshot_failed();

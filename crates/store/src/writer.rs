@@ -22,6 +22,7 @@ use super::publisher::Publisher;
 use super::queue::WriterMessage;
 use super::reply_batching::{self, ReplyTo};
 use super::shared::StoreShared;
+use super::snapshot;
 use super::snapshot_scheduler::SnapshotScheduler;
 
 /// A batch is written once it has this many bytes, even if more requests are queued.
@@ -69,7 +70,9 @@ impl StoreWriter {
         log_writer: LogWriter,
         options: StoreOptions,
     ) -> Self {
-        let snapshots = SnapshotScheduler::after(log_writer.last_snapshot(), &engine.state);
+        let last = log_writer.last_snapshot();
+        let last_bytes = last.and_then(|last| shared.disk.length(&snapshot::path(&options.data_dir, last)));
+        let snapshots = SnapshotScheduler::after(last, last_bytes.unwrap_or(0), engine.state.revision);
         let publisher = Publisher::start(Arc::clone(&shared));
         Self {
             shared,
@@ -96,7 +99,10 @@ impl StoreWriter {
         let mut closing = Vec::new();
         for message in messages {
             match message {
-                WriterMessage::Work { work, answer, .. } => self.work(work, answer),
+                WriterMessage::Work { work, answer, .. } => {
+                    self.stall_for_snapshot();
+                    self.work(work, answer);
+                }
                 WriterMessage::Sync { answer } => {
                     self.commit();
                     let health = self.shared.health.get().check();
@@ -105,14 +111,18 @@ impl StoreWriter {
                     let _ = answer.send(synced);
                 }
                 WriterMessage::Snapshot { answer } => self.snapshots.add_request(answer),
-                WriterMessage::SnapshotDone { revision, written, took } => {
-                    self.commit();
-                    self.snapshot_done(revision, written, took);
+                WriterMessage::SnapshotDone { revision } => {
+                    // A write stall may have finished it already.
+                    if self.snapshots.running().is_some_and(|it| it.revision == revision) {
+                        self.commit();
+                        self.finish_snapshot();
+                    }
                 }
                 WriterMessage::Reschedule(options) => self.reschedule(&options),
                 WriterMessage::Close { answer } => closing.push(answer),
             }
         }
+        self.stall_for_snapshot();
         self.sweep();
         self.commit();
         closing

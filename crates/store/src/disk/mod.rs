@@ -45,6 +45,10 @@ pub trait Disk: Send + Sync + Debug + 'static {
     /// # Errors
     /// If it cannot be created.
     fn append(&self, path: &Path) -> io::Result<Box<dyn AppendFile>>;
+    /// Returns the length of a file in bytes, if the system knows.
+    fn length(&self, _path: &Path) -> Option<u64> {
+        None
+    }
     /// Returns when a file was created, in nanoseconds since the Unix epoch, if the system knows. A
     /// copy has a later time.
     fn created_at(&self, _path: &Path) -> Option<u64> {

@@ -71,6 +71,10 @@ impl Disk for RealDisk {
         Ok(Box::new(RealFile(with_descriptor(open)?)))
     }
 
+    fn length(&self, path: &Path) -> Option<u64> {
+        fs::metadata(path).ok().map(|file| file.len())
+    }
+
     fn created_at(&self, path: &Path) -> Option<u64> {
         let made = fs::metadata(path).ok()?.created().ok()?;
         u64::try_from(made.duration_since(std::time::UNIX_EPOCH).ok()?.as_nanos()).ok()

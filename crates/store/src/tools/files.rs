@@ -2,9 +2,12 @@
 
 use std::fs::{self, File};
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::super::disk::{self, RealDisk, private};
+use super::super::disk_space::NEARLY_FULL_BYTES;
+use super::super::{Store, snapshot};
 use super::ToolError;
 use super::staging::is_staging;
 
@@ -72,6 +75,23 @@ pub(super) fn copy_opened(source: File, to: &Path, bytes: u64) -> Result<(), Too
 pub(super) fn check_room(file: &Path, bytes: u64) -> Result<(), ToolError> {
     let directory = file.parent().unwrap_or(file);
     disk::check_room(&RealDisk, directory, bytes + RESERVED_BYTES).map_err(ToolError::io(file, "written"))
+}
+
+/// Checks that a running store keeps its disk reserve, also if `directory` gets so many more bytes.
+///
+/// # Errors
+/// If both are on one disk, and that would be nearly full.
+pub fn check_reserve(store: &Store, directory: &Path, bytes: u64) -> Result<(), ToolError> {
+    let device = |path: &Path| fs::metadata(path).ok().map(|about| about.dev());
+    if store.0.shared.disk_space.lock().free.is_none()
+        || device(directory) != device(&store.options().data_dir)
+    {
+        return Ok(());
+    }
+    let needed = bytes + snapshot::size_of(&store.view().into_state()) + NEARLY_FULL_BYTES;
+    let text =
+        |error| format!("{error} with the reserve of the store: use another disk, or keep fewer backups");
+    disk::check_room(&RealDisk, directory, needed).map_err(|error| ToolError::invalid(directory, text(error)))
 }
 
 pub(super) fn length(path: &Path) -> Result<u64, ToolError> {

@@ -88,7 +88,7 @@ class Stack:
     def __init__(self):
         self.data = pathlib.Path(tempfile.mkdtemp(prefix="helios-observability-"))
         self.processes = []
-        http, proxy, self.prometheus, *ports = free_ports(9)
+        http, proxy, self.prometheus, *ports = free_ports(12)
         self.url, self.proxy = f"http://127.0.0.1:{http}", f"http://127.0.0.1:{proxy}"
         self.start(
             BINARY, "--listen", f"127.0.0.1:{http}", "--data-dir", self.data / "server",
@@ -99,13 +99,14 @@ class Stack:
             HELIOS__TOPICS__NAMESPACES__NEWS__HISTORY_SIZE="1",
             HELIOS__TOPICS__NATS__MIRROR='["scores"]', HELIOS__TOPICS__NAMESPACES__SCORES__HISTORY_SIZE="1",
         )
-        raft, metrics = ports[:3], ports[3:]
+        raft, metrics, web = ports[:3], ports[3:6], ports[6:]
         peers = ",".join(f"node-{number}:127.0.0.1:{port}" for number, port in enumerate(raft))
         for number, port in enumerate(raft):
             self.start(
-                BINARY, "atlas", "--listen", "127.0.0.1:0", "--data-dir", self.data / f"node-{number}",
+                BINARY, "serve", "--listen", f"127.0.0.1:{web[number]}", "--data-dir", self.data / f"node-{number}",
                 "--raft=true", f"--raft-node-id=node-{number}", f"--raft-addr=127.0.0.1:{port}",
                 f"--raft-peers={peers}", HELIOS__TELEMETRY__LISTEN=f"127.0.0.1:{metrics[number]}",
+                HELIOS__ATLAS__LISTEN="127.0.0.1:0",
             )
         targets = ", ".join(f'"127.0.0.1:{port}"' for port in [http, *metrics])
         config = (DEPLOY / "prometheus.yml").read_text()
@@ -118,7 +119,9 @@ class Stack:
             f"--web.listen-address=127.0.0.1:{self.prometheus}", "--enable-feature=exemplar-storage",
         )
         until("the server answers", lambda: get(f"{self.url}/ready"))
-        until("the cluster has a leader", lambda: get(f"http://127.0.0.1:{metrics[0]}/ready"))
+        # A follower has the metrics of its link from its first client on.
+        for port in web:
+            until("each node serves", lambda: get(f"http://127.0.0.1:{port}/helios.js"))
         until("Prometheus reads all of them", lambda: len(self.query("up == 1")) == len(metrics) + 1)
 
     def start(self, *command, **variables):

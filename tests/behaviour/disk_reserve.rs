@@ -9,7 +9,7 @@ use serde_json::json;
 use crate::cluster_disks::{set_large, small_disk, use_disk};
 use crate::cluster_nodes::{Cluster, ask, wait_for};
 
-/// One server, as member 0, on a disk that is large enough for a reserve, if this user may make that.
+/// One server, as member 0, on a disk with a reserve. `None` if this user may not mount one.
 fn alone(program: &'static str, free_mib: u64) -> Option<Cluster> {
     let mut alone = Cluster::planned(program, "");
     let backups = alone.members[0].directory.join("backups").display().to_string();

@@ -221,7 +221,7 @@ pub(super) fn integer(digits: &[u8]) -> Option<i64> {
 /// Splits a line into words. Escapes in quotes are refused: arguments are ranges in the received
 /// bytes, so `"a\n"` could not be unescaped.
 fn parse_inline(bytes: &[u8], ranges: &mut Vec<Range<usize>>) -> Result<Parsed, ProtocolError> {
-    let Some(end) = memchr::memchr(b'\n', bytes) else {
+    let Some(end) = memchr::memchr(b'\n', &bytes[..bytes.len().min(INLINE_BYTES_MAX + 1)]) else {
         let too_long = bytes.len() > INLINE_BYTES_MAX;
         return if too_long {
             Err(ProtocolError::Invalid("too big inline request"))

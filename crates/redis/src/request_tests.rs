@@ -47,6 +47,7 @@ fn each_wrong_request_is_named() {
         assert_eq!(wrong(text.as_bytes()), "unbalanced quotes in request", "{text}");
     }
     assert_eq!(wrong(&[b'a'; INLINE_BYTES_MAX + 1]), "too big inline request");
+    assert_eq!(wrong(format!("{}\n", "a ".repeat(INLINE_BYTES_MAX)).as_bytes()), "too big inline request");
 }
 
 proptest! {

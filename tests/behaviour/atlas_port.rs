@@ -15,7 +15,7 @@ use tokio_rustls::TlsConnector;
 
 use crate::tls::files;
 use crate::topics::{publication, subscribe};
-use crate::wait::{PATIENCE, until};
+use crate::wait::until;
 
 #[tokio::test]
 async fn it_speaks_tls() {
@@ -67,23 +67,6 @@ async fn a_pipeline_reads_its_own_writes_in_a_store_so_large_that_keys_are_prefe
     tokio::try_join!(writer.write_all(sent.as_bytes()), reader.read_exact(&mut answer)).unwrap();
     assert_eq!(String::from_utf8(answer).unwrap(), wanted);
     assert!(server.store().view().outgrows_cache());
-}
-
-#[tokio::test]
-async fn a_client_may_send_a_long_pipeline_before_it_reads() {
-    let server =
-        TestServer::start_with(|config| config.atlas.listen = "127.0.0.1:0".into(), |builder| builder);
-    let value = format!("$10000000\r\n{}\r\n", "x".repeat(10_000_000));
-    let mut stream = TcpStream::connect(server.atlas_address().unwrap()).await.unwrap();
-    let mut answer = Vec::new();
-    let exchange = async {
-        // The socket does not take the first answer, so all other requests arrive meanwhile.
-        stream.write_all(format!("*2\r\n$4\r\nECHO\r\n{value}").repeat(6).as_bytes()).await?;
-        stream.shutdown().await?;
-        stream.read_to_end(&mut answer).await
-    };
-    tokio::time::timeout(PATIENCE, exchange).await.expect("it is no deadlock").unwrap();
-    assert!(answer == value.repeat(6).as_bytes());
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
+use futures_util::FutureExt;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::task_tracker::TaskTrackerToken;
@@ -15,20 +16,19 @@ use super::commands::{COMMANDS, CommandKind};
 use super::pending_logins::PendingLogin;
 use super::port::PortState;
 use super::prefetch::Prefetcher;
-use super::read_ahead::write_reading_ahead;
 use super::request::{self, Args, ParseProgress, Parsed, RequestLimits};
 use super::session::RedisSession;
 use base::TimeSlice;
 
 /// How long a client has to read its last responses when the port closes.
-const GRACE: Duration = Duration::from_secs(2);
+pub(super) const GRACE: Duration = Duration::from_secs(2);
 
 /// How often it is checked that a subscriber may still be here: its login may have ended, and in a
 /// cluster publishers go to the node that leads now.
 const LOOK: Duration = Duration::from_secs(1);
 
 /// Capacity that an empty buffer keeps; the memory of larger requests is released.
-const IDLE_BYTES: usize = 16 * 1024;
+pub(super) const IDLE_BYTES: usize = 16 * 1024;
 
 /// Requests of a pipeline between two checks of its time slice.
 const REQUESTS_PER_CLOCK_READ: usize = 8;
@@ -39,7 +39,7 @@ pub(super) const UNAUTHENTICATED_LIMITS: RequestLimits =
 
 /// Limits of a request after authentication. Values that are too long get an error; longer requests
 /// close the connection.
-const AUTHENTICATED_LIMITS: RequestLimits =
+pub(super) const AUTHENTICATED_LIMITS: RequestLimits =
     RequestLimits { args: 1 << 20, arg_bytes: 24 << 20, bytes: 64 << 20 };
 
 /// The protocol that a client speaks.
@@ -59,7 +59,7 @@ pub(super) struct RedisConnection<S> {
     protocol: Option<Protocol>,
     pub(super) buffer: BytesMut,
     /// Whether the buffer has grown while responses were sent, and was not processed since.
-    has_read_ahead: bool,
+    pub(super) has_read_ahead: bool,
     progress: ParseProgress,
     prefetcher: Prefetcher,
     /// Bytes of the buffer that are known to contain no line break.
@@ -70,7 +70,7 @@ pub(super) struct RedisConnection<S> {
     /// Cancelled when the port closes.
     pub(super) closing: CancellationToken,
     /// `None` once it only waits for its client to read the last responses.
-    executing: Option<TaskTrackerToken>,
+    pub(super) executing: Option<TaskTrackerToken>,
     pub(super) session: RedisSession,
 }
 
@@ -116,12 +116,16 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         tokio::time::timeout(GRACE, self.close()).await?
     }
 
-    /// Executes the requests that are complete, and sends their responses.
+    /// Executes the requests that are complete, and sends their responses. It ends early once more
+    /// were read ahead: those are newer than what the batch has confirmed.
     async fn answer_received(&mut self) -> io::Result<()> {
         self.batch.begin();
         let mut slice = TimeSlice::begin();
         while self.work(&mut slice).await {
             self.send().await?;
+            if self.has_read_ahead {
+                break;
+            }
         }
         self.session.show_activity(self.batch.answers.resp3);
         self.send().await
@@ -174,47 +178,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
     }
 
     /// How long to wait for the client, which must not hold its connection without a login.
-    fn timeout(&self) -> Option<Duration> {
+    pub(super) fn timeout(&self) -> Option<Duration> {
         let options = &self.port.options;
         if self.session.authenticated || options.login_timeout.is_zero() {
             return Some(options.idle_timeout.get()).filter(|idle| !idle.is_zero());
         }
         Some(options.login_timeout.get().saturating_sub(self.began.elapsed()))
-    }
-
-    /// Sends the responses. A client that does not read them is disconnected after its
-    /// timeout, or shortly after the port closes.
-    async fn send(&mut self) -> io::Result<()> {
-        if self.batch.answers.bytes.is_empty() {
-            return Ok(());
-        }
-        let (limit, answers) = (self.timeout(), &mut self.batch.answers.bytes);
-        let (received, authenticated) = (self.buffer.len(), self.session.authenticated);
-        let has_room = |buffer: &BytesMut| {
-            authenticated && buffer.len() < AUTHENTICATED_LIMITS.bytes && !self.closing.is_cancelled()
-        };
-        let write = write_reading_ahead(&mut self.stream, answers, &mut self.buffer, has_room);
-        let grace = async {
-            self.closing.cancelled().await;
-            self.port.drain.wait_for_reader().await;
-            // The rest of its pipeline is not executed: each response would get this time again.
-            (self.session.closing, self.executing) = (true, None);
-            tokio::time::sleep(GRACE).await;
-        };
-        tokio::select! {
-            biased;
-            sent = write => sent?,
-            () = grace => return Err(io::ErrorKind::TimedOut.into()),
-            () = tokio::time::sleep(limit.unwrap_or_default()), if limit.is_some() => {
-                self.refused("idle");
-                return Err(io::ErrorKind::TimedOut.into());
-            }
-        }
-        self.has_read_ahead |= self.buffer.len() > received;
-        self.response_bytes += answers.len();
-        answers.clear();
-        answers.shrink_to(IDLE_BYTES);
-        Ok(())
     }
 
     /// Processes the received requests. Returns `true` if more are left once the responses are
@@ -248,7 +217,18 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         // The client has the error of what was not executed. Its next connection leads to the
         // leader.
         self.session.closing |= self.port.has_moved();
+        if self.session.subscriptions.is_some() && !self.session.closing {
+            self.add_messages();
+        }
         more && !self.session.closing
+    }
+
+    /// Adds the messages that wait to the responses: a subscriber's pipeline may never pause.
+    fn add_messages(&mut self) {
+        self.session.recheck_permission();
+        if let Some(all) = &self.session.subscriptions {
+            all.receive(&mut self.batch.answers).now_or_never();
+        }
     }
 
     /// Detects the protocol. Blank lines and lines with no Redis command are no evidence: a client

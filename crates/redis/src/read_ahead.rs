@@ -1,28 +1,80 @@
-//! Reads requests while responses wait for their client. Libraries such as redis-py and Jedis send
-//! a whole pipeline before they read: without this, a long one would deadlock.
+//! Sends responses, and reads requests while those wait for their client. Libraries such as
+//! redis-py and Jedis send a whole pipeline before they read: a long one would deadlock otherwise.
 
-use std::future::poll_fn;
-use std::io;
+use std::future::{pending, poll_fn};
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
+use std::{io, mem};
 
 use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
+use super::connection::{AUTHENTICATED_LIMITS, GRACE, IDLE_BYTES, RedisConnection};
+
 /// The least room for one read.
 const READ_BYTES: usize = 16 * 1024;
 
+impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
+    /// Sends the responses. A client that neither reads nor sends is disconnected after its
+    /// timeout, and one that does not read shortly after the port closes.
+    pub(super) async fn send(&mut self) -> io::Result<()> {
+        if self.batch.answers.bytes.is_empty() {
+            return Ok(());
+        }
+        let (mut answers, received) = (mem::take(&mut self.batch.answers.bytes), self.buffer.len());
+        let mut rest = &answers[..];
+        if !self.write_until_cut(&mut rest).await? {
+            // The rest of its pipeline is not executed: each response would get this time again.
+            (self.session.closing, self.executing) = (true, None);
+            tokio::time::timeout(GRACE, write_discarding(&mut self.stream, rest)).await??;
+        }
+        self.has_read_ahead |= self.buffer.len() > received;
+        self.response_bytes += answers.len();
+        answers.clear();
+        answers.shrink_to(IDLE_BYTES);
+        self.batch.answers.bytes = answers;
+        Ok(())
+    }
+
+    /// Returns `false` if the port has closed, and does not wait for the `rest` any longer.
+    async fn write_until_cut(&mut self, rest: &mut &[u8]) -> io::Result<bool> {
+        loop {
+            let (limit, authenticated) = (self.timeout(), self.session.authenticated);
+            let before = (self.buffer.len(), rest.len());
+            let has_room = |buffer: &BytesMut| {
+                authenticated && buffer.len() < AUTHENTICATED_LIMITS.bytes && !self.closing.is_cancelled()
+            };
+            let cut = async {
+                self.closing.cancelled().await;
+                self.port.drain.wait_for_reader().await;
+            };
+            tokio::select! {
+                biased;
+                sent = write_reading_ahead(&mut self.stream, rest, &mut self.buffer, has_room) => {
+                    return sent.map(|()| true);
+                }
+                () = cut => return Ok(false),
+                () = tokio::time::sleep(limit.unwrap_or_default()), if limit.is_some() => {}
+            }
+            if (self.buffer.len(), rest.len()) == before {
+                self.refused("idle");
+                return Err(io::ErrorKind::TimedOut.into());
+            }
+        }
+    }
+}
+
 /// Writes and flushes `responses`. While that blocks, it reads into `requests` as long as
 /// `has_room` allows. The end of the input, or its failure, is left to the next read.
-pub(super) async fn write_reading_ahead(
+async fn write_reading_ahead(
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
-    mut responses: &[u8],
+    responses: &mut &[u8],
     requests: &mut BytesMut,
     has_room: impl Fn(&BytesMut) -> bool,
 ) -> io::Result<()> {
     let mut is_open = true;
     poll_fn(|cx| {
-        let written = poll_write_all(cx, stream, &mut responses);
+        let written = poll_write_all(cx, stream, responses);
         while written.is_pending() && is_open && has_room(requests) {
             requests.reserve(READ_BYTES);
             is_open = matches!(ready!(pin!(stream.read_buf(requests)).poll(cx)), Ok(1..));
@@ -30,6 +82,22 @@ pub(super) async fn write_reading_ahead(
         written
     })
     .await
+}
+
+/// Writes and flushes `responses`, and drops what the client sends: it may read only after that.
+async fn write_discarding(
+    stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
+    mut responses: &[u8],
+) -> io::Result<()> {
+    let (mut reader, mut writer) = tokio::io::split(stream);
+    let discard = async {
+        tokio::io::copy(&mut reader, &mut tokio::io::sink()).await?;
+        pending().await
+    };
+    tokio::select! {
+        written = poll_fn(|cx| poll_write_all(cx, &mut writer, &mut responses)) => written,
+        failed = discard => failed,
+    }
 }
 
 fn poll_write_all(
@@ -54,7 +122,8 @@ mod tests {
     async fn it_reads_no_more_than_there_is_room_for() {
         let ((mut server, mut client), mut requests) = (duplex(10), BytesMut::new());
         tokio::spawn(async move { client.write_all(&[0; 1_000]).await });
-        let write = write_reading_ahead(&mut server, &[0; 11], &mut requests, |it| it.len() < 100);
+        let responses = &mut &[0; 11][..];
+        let write = write_reading_ahead(&mut server, responses, &mut requests, |it| it.len() < 100);
         timeout(Duration::from_secs(1), write).await.unwrap_err();
         assert_eq!(requests.len(), 100);
     }

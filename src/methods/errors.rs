@@ -41,7 +41,9 @@ pub(super) fn refusal(place: &str, refusal: &CommandError) -> MethodError {
         | CommandError::Overflow => MethodError::invalid([format!("{place}: {refusal}")]),
         CommandError::Quota { limit } => MethodError::of(ErrorCode::QuotaExceeded, refusal.to_string())
             .with_details(&json!({ "limit": limit })),
-        CommandError::DiskNearlyFull => MethodError::of(ErrorCode::DiskFull, refusal.to_string()),
+        CommandError::DiskNearlyFull | CommandError::DeletionTooLarge => {
+            MethodError::of(ErrorCode::DiskFull, refusal.to_string())
+        }
         CommandError::Declined => ErrorCode::Conflict.into(),
     }
 }

@@ -1,8 +1,6 @@
 //! The disk reserve of a server without a cluster.
 
 use std::fs;
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
 
 use serde_json::json;
 
@@ -62,27 +60,6 @@ fn a_deletion_makes_room_although_the_log_is_short() {
     wait_for("it is full", || ask(&store.members[0].clients, &keys.next()?).ok().filter(|it| it != "+OK"));
     assert_eq!(store.ask(0, "FLUSHALL"), "+OK");
     wait_for("there is room", || set_large(&store, "after"));
-}
-
-#[test]
-fn deletions_leave_room_for_the_snapshot() {
-    let Some(store) = alone("atlas", 200) else { return };
-    // In the log, such a key takes six times as much as in a snapshot.
-    let keys = |batch: usize| (0..50).map(move |number| format!("{batch}-{number}{}", "\u{1}".repeat(4_000)));
-    let mut port = BufReader::new(TcpStream::connect(&store.members[0].clients).unwrap());
-    let mut are_taken = |commands: String| {
-        port.get_mut().write_all(commands.as_bytes()).unwrap();
-        let answers = port.by_ref().lines().take(commands.lines().count());
-        answers.filter(|answer| answer.as_ref().unwrap().starts_with('-')).count() == 0
-    };
-    for batch in 0..55 {
-        let set = || keys(batch).map(|key| format!("SET {key} 1\r\n")).collect();
-        wait_for("there is room", || are_taken(set()).then_some(()));
-    }
-    // So the snapshot takes a while, and hardly fits.
-    fill(&store);
-    assert!(are_taken((0..55).flat_map(keys).map(|key| format!("DEL {key}\r\n")).collect()));
-    assert!(!store.log(0).contains("the disk is full"));
 }
 
 #[test]

@@ -159,5 +159,6 @@ mod universe_keys;
 mod universes;
 mod unreadable_json;
 mod web_pages;
+mod write_stall;
 
 mod wait;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use store::DiskSpace;
 use tokio::time::{Instant, sleep};
 
+use crate::free_space::DiskReport;
 use crate::node::{HOUSEKEEPING, RaftNode};
 use crate::state_machine::blocking;
 
@@ -46,13 +47,18 @@ impl RaftNode {
 
     async fn measure_disk(&self) -> DiskSpace {
         let (replica, log) = (self.replica.clone(), self.log.clone());
-        let voters = Vec::from_iter(self.server_metrics().membership_config.voter_ids());
-        let of_quorum = self.free_space.of_quorum(&voters, 2 * self.options.election_timeout.get());
+        let of_quorum = self.room_of_quorum(|report| report.free);
         // It fails only if the runtime ends.
         if let Ok(Some(free)) = blocking(self.mode, move || Ok(replica.measure_disk(&log, of_quorum))).await {
             self.free_space.set_own(free);
         }
         self.store().disk_space()
+    }
+
+    /// Returns so many bytes of their reports as the followers have that a majority needs.
+    pub(crate) fn room_of_quorum(&self, bytes: fn(&DiskReport) -> u64) -> Option<u64> {
+        let voters = Vec::from_iter(self.server_metrics().membership_config.voter_ids());
+        self.free_space.of_quorum(&voters, 2 * self.options.election_timeout.get(), bytes)
     }
 
     async fn give_way_to_node_with_room(&self) {

@@ -2,6 +2,9 @@
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
+use store::LogPosition;
+use tokio::sync::watch;
+
 /// The followers that are behind the log of the leader.
 #[derive(Debug, Default)]
 pub(crate) struct LaggingFollowers {
@@ -10,6 +13,8 @@ pub(crate) struct LaggingFollowers {
     sent: AtomicUsize,
     /// The log index that a follower must have, or it gets a snapshot instead of entries.
     required: AtomicU64,
+    /// The oldest snapshot that may still be sent.
+    oldest_sent: watch::Sender<Option<LogPosition>>,
 }
 
 /// Counts a snapshot as being sent, until it is dropped.
@@ -32,6 +37,17 @@ impl LaggingFollowers {
     /// falls back to a snapshot only after an error.
     pub(crate) fn give_up_below(&self, index: Option<u64>) {
         self.required.store(index.unwrap_or(0), Ordering::SeqCst);
+    }
+
+    /// Aborts the transfers of older snapshots: a deleted file takes its room until it is closed.
+    pub(crate) fn abort_transfers_before(&self, snapshot: Option<LogPosition>) {
+        self.oldest_sent.send_replace(snapshot);
+    }
+
+    /// Completes when the transfer of this snapshot is to be aborted.
+    pub(crate) async fn transfer_is_aborted(&self, snapshot: LogPosition) {
+        // The sender is not dropped meanwhile.
+        let _ = self.oldest_sent.subscribe().wait_for(|oldest| *oldest > Some(snapshot)).await;
     }
 
     /// Whether a follower whose last entry has this index is given up.

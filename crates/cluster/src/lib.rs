@@ -7,10 +7,10 @@
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
 //! on), `wire`, `append_stream`, `network`, `handler`, `validation`, `snapshot_transfer` (between
 //! nodes), `node`, `lease`, `proposer`, `members`, `admission`, `removal`, `admin`, `transfer`,
-//! `maintenance`, `clock_skew`, `disk_space`, `free_space`, `disk_stall`, `replication_stall`,
-//! `reachability`, `quorum_loss`, `drift`, `statistics`; `tcp`, `resolver`, `server`, `relay`,
-//! `uplink`, `multiplex`, `departure`, `rpc`, `leader_channel`, `read_index`, `cluster_node`
-//! (sockets and threads).
+//! `maintenance`, `clock_skew`, `disk_space`, `free_space`, `write_stall`, `disk_stall`,
+//! `replication_stall`, `reachability`, `quorum_loss`, `drift`, `statistics`; `tcp`, `resolver`,
+//! `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`, `leader_channel`, `read_index`,
+//! `cluster_node` (sockets and threads).
 
 mod admin;
 mod admin_request;
@@ -70,6 +70,7 @@ mod transfer;
 mod uplink;
 mod validation;
 mod wire;
+mod write_stall;
 
 pub use admin_request::AdminRequest;
 pub use administrator::{AdminError, Administrator};

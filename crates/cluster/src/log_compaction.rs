@@ -27,10 +27,12 @@ impl RaftNode {
     pub(crate) async fn compact_log(&self, asked: &mut Option<Instant>) -> bool {
         let bytes_max = self.snapshot_threshold();
         let needs_room = self.prepare_early_compaction();
-        let is_overlong = self.log.bytes() > bytes_max.saturating_mul(CATCH_UP_FACTOR)
-            || needs_room && self.store().disk_space() == DiskSpace::NearlyFull;
+        let is_nearly_full = self.store().disk_space() == DiskSpace::NearlyFull;
+        let is_overlong =
+            self.log.bytes() > bytes_max.saturating_mul(CATCH_UP_FACTOR) || needs_room && is_nearly_full;
         let keep_bytes = if needs_room { 0 } else { bytes_max / 4 };
         let snapshot = self.replica.snapshot_file().map(|file| file.meta.at);
+        self.lagging.abort_transfers_before(snapshot.filter(|_| is_nearly_full));
         let surplus = snapshot.and_then(|snapshot| self.log.surplus(snapshot, keep_bytes));
         self.lagging.give_up_below(surplus.filter(|_| is_overlong));
         // Without the entries behind its snapshot, a follower would need the next one, and so on.
@@ -44,8 +46,11 @@ impl RaftNode {
                 return runs;
             }
         }
-        let waits =
-            || self.replica.last_snapshot_failed() && asked.is_some_and(|at| at.elapsed() < SNAPSHOT_RETRY);
+        let waits = || {
+            self.replica.last_snapshot_failed()
+                && asked.is_some_and(|at| at.elapsed() < SNAPSHOT_RETRY)
+                && !self.replica.snapshot_fits_again()
+        };
         let is_due = self.log.bytes() > bytes_max || needs_room && self.replica.applied().0 > snapshot;
         if !is_due || waits() {
             return true;
@@ -59,7 +64,7 @@ impl RaftNode {
     fn prepare_early_compaction(&self) -> bool {
         let store = self.store();
         let needs_room = store.disk_space() != DiskSpace::Enough
-            && self.log.file_bytes() + self.replica.snapshot_excess() > RECLAIMABLE_MIN;
+            && self.replica.reclaimable_bytes(&self.log) > RECLAIMABLE_MIN;
         // A segment that cannot be created would end the node.
         if needs_room && store.disk_free_bytes() > Some(SHORT_SEGMENT_BYTES) {
             self.log.end_segment_above(SHORT_SEGMENT_BYTES);

@@ -261,9 +261,10 @@ impl<D: Dial> RaftNetworkV2<RaftTypes> for RaftPeer<D> {
     ) -> Result<SnapshotResponse<RaftTypes>, StreamingError<RaftTypes>> {
         self.network.health.check_not_resigned().map_err(|error| Unreachable::new(&error))?;
         let (began, network) = (Instant::now(), Arc::clone(&self.network));
-        let follower = (self.target, self.link());
+        let (follower, at) = ((self.target, self.link()), snapshot.snapshot.meta.at);
         let sent = tokio::select! {
             sent = network.send_snapshot(follower, vote(&from), snapshot.snapshot) => sent,
+            () = network.lagging.transfer_is_aborted(at) => Err(io::Error::other("the snapshot was replaced")),
             closed = cancel => return Err(closed.into()),
         };
         self.count(RequestKind::InstallSnapshot, began, sent.is_ok());

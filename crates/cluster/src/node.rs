@@ -36,6 +36,7 @@ use crate::state_machine::StateMachine;
 use crate::statistics::{SnapshotKind, Statistics};
 use crate::transfer::Transfers;
 use crate::wire::Departure;
+use crate::write_stall::WriteStall;
 
 /// Time between looks at the size of the log and at requests without an outcome.
 pub(crate) const HOUSEKEEPING: Duration = Duration::from_millis(250);
@@ -52,6 +53,7 @@ pub(crate) struct RaftNode {
     pub(crate) catch_up: CatchUpTarget,
     pub(crate) lagging: Arc<LaggingFollowers>,
     pub(crate) free_space: Arc<FreeSpace>,
+    pub(crate) write_stall: Mutex<WriteStall>,
     /// One change of the members at a time.
     pub(crate) changing: tokio::sync::Mutex<()>,
     /// When a leader with a majority was last heard.
@@ -137,6 +139,7 @@ impl RaftNode {
             catch_up: CatchUpTarget::default(),
             lagging,
             free_space,
+            write_stall: Mutex::default(),
             changing,
             heard: Mutex::default(),
             predecessor: Mutex::default(),

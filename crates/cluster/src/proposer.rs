@@ -30,7 +30,7 @@ impl RaftNode {
         let mut in_flight = FuturesOrdered::new();
         loop {
             tokio::select! {
-                events = self.replica.next_events(), if in_flight.len() < IN_FLIGHT_MAX || !self.replica.leads() => {
+                events = self.next_events(), if in_flight.len() < IN_FLIGHT_MAX || !self.replica.leads() => {
                     for event in events {
                         match event {
                             ReplicaEvent::Propose(proposal) => in_flight.push_back(self.submit(proposal).await),
@@ -48,10 +48,15 @@ impl RaftNode {
         }
     }
 
+    async fn next_events(&self) -> Vec<ReplicaEvent> {
+        self.replica.next_events(self.wait_for_credit().await).await
+    }
+
     /// Appends a batch to the log, and returns what waits for its outcome: the proposal, if it was
     /// not accepted.
     async fn submit(&self, proposal: Proposal) -> impl Future<Output = Option<Proposal>> + Send + use<> {
         let (responder, outcome) = OneshotResponder::new_pair();
+        self.free_space.note_appended(proposal.records.len());
         let records = LogRecords(proposal.records.clone());
         let sent = self.raft.write(records).with_leader(proposal.term).responder(responder).await;
         async move {

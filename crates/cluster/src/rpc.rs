@@ -84,9 +84,16 @@ impl RaftNode {
         let program = match request {
             NodeRequest::Call => &self.program,
             NodeRequest::CallLeader => &self.leader_program,
+            NodeRequest::Append { .. } if self.must_refuse_entries(bytes.len()) => {
+                return (
+                    handler::error("its disk is nearly full, and it compacts its log first"),
+                    Vec::new(),
+                );
+            }
             NodeRequest::Append { .. } => {
-                let report = self.free_space.report_after(bytes.len());
-                return (self.handle(request, bytes).await, report);
+                self.free_space.note_appended(bytes.len());
+                let response = self.handle(request, bytes).await;
+                return (response, self.free_space.report(self.own_credit()));
             }
             request => return (self.handle(request, bytes).await, Vec::new()),
         };

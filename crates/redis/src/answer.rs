@@ -94,7 +94,9 @@ impl ResponseBuffer {
             CommandError::NotANumber => self.error("ERR value is not an integer or out of range"),
             CommandError::Overflow => self.error("ERR increment or decrement would overflow"),
             CommandError::Quota { .. } => self.error(&format!("OOM {refusal}")),
-            CommandError::DiskNearlyFull => self.error(&format!("MISCONF {refusal}")),
+            CommandError::DiskNearlyFull | CommandError::DeletionTooLarge => {
+                self.error(&format!("MISCONF {refusal}"))
+            }
             // Clients know the beginning.
             CommandError::ValueLength { .. } => {
                 self.error(&format!(

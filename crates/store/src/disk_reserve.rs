@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::disk_space::{DiskMeasurement, DiskSpace, RESERVE};
+use super::disk_space::{DiskMeasurement, DiskSpace, RESERVE, STALL_BYTES};
 use super::events;
 use super::snapshot;
 use super::writer::StoreWriter;
@@ -13,9 +13,6 @@ const DISK_BYTES_MIN: u64 = 4 * RESERVE;
 
 /// How long a compaction may take to make room before a nearly full disk is logged.
 const PATIENCE: Duration = Duration::from_secs(5);
-
-/// The room beside a snapshot below which writes wait for it. Clients can grow nothing there.
-const STALL_BYTES: u64 = RESERVE * 3 / 8;
 
 /// Below that, so many bytes of a batch are written before it is decided whether to compact.
 const UNWRITTEN_BYTES_MAX: usize = 1 << 20;

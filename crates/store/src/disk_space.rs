@@ -11,6 +11,10 @@ pub(crate) const RESERVE: u64 = 32 << 20;
 /// large value is refused before that is reached.
 pub(crate) const NEARLY_FULL_BYTES: u64 = RESERVE + RESERVE / 2;
 
+/// The room beside a snapshot below which writes wait for it, in bytes. Clients can grow nothing
+/// there.
+pub const STALL_BYTES: u64 = RESERVE * 3 / 8;
+
 /// On a disk that is short of space: the bytes of the log that make a snapshot worthwhile.
 pub const RECLAIMABLE_MIN: u64 = 8 << 20;
 

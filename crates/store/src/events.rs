@@ -90,7 +90,7 @@ fn count_refusal(metrics: &AtlasMetrics, refusal: &CommandError) {
         CommandError::KeyLength { .. } => "key",
         CommandError::ValueLength { .. } => "value",
         CommandError::Quota { .. } => "quota",
-        CommandError::DiskNearlyFull => "disk",
+        CommandError::DiskNearlyFull | CommandError::DeletionTooLarge => "disk",
         CommandError::CommitLength { .. } | CommandError::CommitBytes { .. } => "commit",
         CommandError::NotANumber | CommandError::Overflow | CommandError::Declined => return,
     };

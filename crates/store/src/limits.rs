@@ -2,7 +2,7 @@
 
 use super::Store;
 use super::command::Command;
-use super::disk_space::{DiskSpace, DiskWrite, RESERVE};
+use super::disk_space::{DiskSpace, DiskWrite, RESERVE, STALL_BYTES};
 use super::headroom::Headroom;
 use super::options::StoreOptions;
 use super::outcome::CommandError;
@@ -35,6 +35,9 @@ const DATA_BYTES_UNKNOWN: usize = 4 << 30;
 
 /// How many times its size a value may take in the log, where text is escaped.
 const ENCODING_FACTOR: u64 = 3;
+
+/// The bytes of keys that one commit may delete however full the disk is.
+const DELETION_BYTES: usize = 2 << 20;
 
 /// Digits of the number at the end of an entry's key in a numbered list.
 const NUMBER_DIGITS: usize = 20;
@@ -77,7 +80,8 @@ impl StoreLimits {
                 let write = DiskWrite { bytes: key.len(), grows: false };
                 return self.check_disk(state, (key, true), write, pending_bytes);
             }
-            Command::Delete { .. } | Command::Clear { .. } | Command::Read(_) | Command::Transact(_) => {
+            Command::Delete { .. } => return self.check_deletion(state, pending_bytes),
+            Command::Clear { .. } | Command::Read(_) | Command::Transact(_) => {
                 return Ok(());
             }
         };
@@ -105,6 +109,15 @@ impl StoreLimits {
             return self.check_total(after, Headroom::of(key, existing.is_some()));
         }
         Ok(())
+    }
+
+    /// Checks that the record of many deletions leaves the room of a snapshot. A write stall can
+    /// only wait between commits.
+    fn check_deletion(&self, state: &StoreState, pending_bytes: usize) -> Result<(), CommandError> {
+        let Some(free) = self.disk_free.filter(|_| pending_bytes > DELETION_BYTES) else { return Ok(()) };
+        let spare = free.saturating_sub(snapshot::size_of(state) + STALL_BYTES);
+        let fits = ENCODING_FACTOR * pending_bytes as u64 <= spare;
+        if fits { Ok(()) } else { Err(CommandError::DeletionTooLarge) }
     }
 
     /// Checks that a write leaves the disk reserve.

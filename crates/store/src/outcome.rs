@@ -98,6 +98,11 @@ pub enum CommandError {
          delete data"
     )]
     DiskNearlyFull,
+    /// The record of so many deletions would take the disk reserve.
+    #[error(
+        "the server is too short of disk space to delete so many keys at once: delete them in smaller batches"
+    )]
+    DeletionTooLarge,
     /// The commit has too many commands.
     #[error("a commit has at most {limit} commands, not {commands}")]
     CommitLength {

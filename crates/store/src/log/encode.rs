@@ -67,8 +67,9 @@ fn keyed(command: &[u8], key: &[u8], to: &mut Vec<u8>) {
     to.extend_from_slice(command);
     to.extend_from_slice(b",\"key\":");
     match std::str::from_utf8(key) {
-        Ok(text) => string(text, to),
-        Err(_) => {
+        Ok(text) if unescaped_len(key) == key.len() => quoted(text, to),
+        Ok(text) if is_plain(text) => string(text, to),
+        _ => {
             base64(key, to);
             to.extend_from_slice(b",\"kenc\":\"b64\"");
         }
@@ -120,9 +121,7 @@ fn expiry(at: u64, to: &mut Vec<u8>) {
 
 fn string(text: &str, to: &mut Vec<u8>) {
     if unescaped_len(text.as_bytes()) == text.len() {
-        to.push(b'"');
-        to.extend_from_slice(text.as_bytes());
-        to.push(b'"');
+        quoted(text, to);
     } else {
         // Writing text to memory cannot fail.
         let _ = serde_json::to_writer(to, text);
@@ -130,8 +129,13 @@ fn string(text: &str, to: &mut Vec<u8>) {
 }
 
 fn base64(bytes: &[u8], to: &mut Vec<u8>) {
+    quoted(&STANDARD.encode(bytes), to);
+}
+
+/// Writes text that needs no escapes.
+fn quoted(text: &str, to: &mut Vec<u8>) {
     to.push(b'"');
-    to.extend_from_slice(STANDARD.encode(bytes).as_bytes());
+    to.extend_from_slice(text.as_bytes());
     to.push(b'"');
 }
 

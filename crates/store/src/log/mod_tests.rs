@@ -37,6 +37,10 @@ fn records_have_the_documented_format() {
             vec![Change::Delete { key: b"a"[..].into(), expired: true }],
             r#""cmd":"DEL","key":"a","expired":true"#,
         ),
+        (
+            vec![Change::Delete { key: [1; 6][..].into(), expired: false }],
+            r#""cmd":"DEL","key":"AQEBAQEB","kenc":"b64""#,
+        ),
         (vec![Change::Expire { key: b"a"[..].into(), expires_at: 9 }], r#""cmd":"EXPIRE","key":"a","exp":9"#),
         (vec![Change::Clear { keep: [].into() }], r#""cmd":"CLEAR""#),
         (

@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 use std::{io, mem};
 
+use super::batch::InFlightBatch;
 use super::entry::{LogEntry, LogPayload, LogPosition, Members};
-use super::proposals::InFlightBatch;
 use super::reads::HeldReplies;
 use super::{Replica, Tenure};
 use crate::change::CommitRecord;

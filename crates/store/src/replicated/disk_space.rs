@@ -7,10 +7,22 @@ use crate::disk_space::{DiskMeasurement, DiskSpace};
 use crate::snapshot;
 
 impl Replica {
-    /// Returns by how many bytes a new snapshot would be smaller than the last one.
-    pub fn snapshot_excess(&self) -> u64 {
-        let next = snapshot::size_of(&self.0.shared.published.load());
-        self.0.snapshot_bytes.load(Ordering::Relaxed).saturating_sub(next)
+    /// Returns the estimated size of the snapshot that is being written, in bytes.
+    pub fn saving_bytes(&self) -> Option<u64> {
+        *self.0.saving.lock()
+    }
+
+    /// Returns the estimated size of a new snapshot, in bytes.
+    pub fn next_snapshot_bytes(&self) -> u64 {
+        snapshot::size_of(&self.0.shared.published.load())
+    }
+
+    /// Returns the bytes that a compaction replaces: the log, and what was deleted since the last
+    /// snapshot.
+    pub fn reclaimable_bytes(&self, log: &ReplicatedLog) -> u64 {
+        let deleted =
+            self.0.snapshot_bytes.load(Ordering::Relaxed).saturating_sub(self.next_snapshot_bytes());
+        log.file_bytes() + deleted
     }
 
     /// Measures and returns the free bytes of the disk. A leader refuses writes by them, and by
@@ -19,7 +31,7 @@ impl Replica {
     pub fn measure_disk(&self, log: &ReplicatedLog, of_quorum: Option<u64>) -> Option<u64> {
         let shared = &self.0.shared;
         // The room for a snapshot is set aside already: its file must not count a second time.
-        let is_saving = || self.0.is_saving.load(Ordering::SeqCst);
+        let is_saving = || self.saving_bytes().is_some();
         if is_saving() {
             return None;
         }

@@ -6,10 +6,11 @@
 //! every node applies committed entries in order and publishes the result.
 //!
 //! Reading order: `entry`, `format`, `scan`, `segments`, `flusher`, `log` (the log), `manifest`,
-//! `open` (files), `proposals`, `apply` (the state machine), `snapshots`, `disk_space`, `reads`.
-//! The consensus is a library behind this interface, in the crate `cluster`.
+//! `open` (files), `batch`, `proposals`, `apply` (the state machine), `snapshots`, `disk_space`,
+//! `reads`. The consensus is a library behind this interface, in the crate `cluster`.
 
 mod apply;
+mod batch;
 mod disk_space;
 mod entry;
 mod flusher;
@@ -71,8 +72,10 @@ struct Inner {
     publisher: Publisher,
     /// When the gauges of the metrics were updated.
     measured: Mutex<Option<Instant>>,
-    /// Whether a snapshot is being written.
-    is_saving: AtomicBool,
+    /// The estimated size of the snapshot that is being written, in bytes.
+    saving: Mutex<Option<u64>>,
+    /// Whether the last attempt to write one found too little room to begin.
+    snapshot_lacked_room: AtomicBool,
     /// The estimated size of the last snapshot, in bytes.
     snapshot_bytes: AtomicU64,
     /// The lock of the data directory.

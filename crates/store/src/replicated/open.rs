@@ -177,7 +177,8 @@ impl Replica {
         Self(Arc::new(Inner {
             publisher: Publisher::start(Arc::clone(&shared)),
             measured: Mutex::default(),
-            is_saving: false.into(),
+            saving: Mutex::default(),
+            snapshot_lacked_room: false.into(),
             snapshot_bytes,
             shared,
             options: options.clone(),

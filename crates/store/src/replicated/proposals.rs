@@ -8,18 +8,17 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::apply::ReplicaState;
+use super::batch::{Batch, InFlightBatch};
 use super::reads::{HeldReplies, ReadGate};
 use super::{Replica, Tenure};
-use crate::change::CommitRecord;
 use crate::clock_correction::is_correction;
 use crate::command::StoreWork;
 use crate::error::StoreError;
+use crate::events;
 use crate::outcome::{CommandError, WorkResult};
 use crate::queue::WriterMessage;
-use crate::reply_batching::{self, ReplyTo};
-use crate::state::StoreState;
+use crate::reply_batching;
 use crate::writer::{BATCH_BYTES_MAX, MAINTENANCE_INTERVAL, SWEEP_INTERVAL, SWEEP_KEYS_MAX};
-use crate::{events, log};
 use base::ByteSize;
 
 /// Changes to append to the replicated log, if this node still leads in the term.
@@ -42,57 +41,16 @@ pub enum ReplicaEvent {
     Close(oneshot::Sender<Result<(), StoreError>>),
 }
 
-/// A proposed batch.
-#[derive(Debug)]
-pub(super) struct InFlightBatch {
-    pub(super) term: u64,
-    records: Bytes,
-    /// The version after the batch.
-    pub(super) state: StoreState,
-    pub(super) commits: Vec<CommitRecord>,
-    pub(super) answers: Vec<(ReplyTo, Vec<WorkResult>)>,
-    /// Replies to requests that changed nothing, but may have seen the effects of the batch.
-    pub(super) seen: Vec<(ReplyTo, Vec<WorkResult>)>,
-    since: Instant,
-}
-
-impl InFlightBatch {
-    pub(super) fn into_answers(self) -> Vec<(ReplyTo, Vec<WorkResult>)> {
-        self.answers.into_iter().chain(self.seen).collect()
-    }
-
-    /// Whether these are its records.
-    pub(super) fn is(&self, records: &Bytes) -> bool {
-        self.records.as_ptr() == records.as_ptr() || self.records == records
-    }
-}
-
-/// A batch that is being executed.
-#[derive(Default)]
-struct Batch {
-    records: Vec<u8>,
-    commits: Vec<CommitRecord>,
-    answers: Vec<(ReplyTo, Vec<WorkResult>)>,
-}
-
-impl Batch {
-    /// Returns the length of its record.
-    fn add(&mut self, commit: CommitRecord) -> usize {
-        let before = self.records.len();
-        log::encode(&commit, &mut self.records);
-        self.commits.push(commit);
-        self.records.len() - before
-    }
-}
-
 impl Replica {
-    /// Waits for requests and executes them. Cancelling the call loses nothing.
-    pub async fn next_events(&self) -> Vec<ReplicaEvent> {
+    /// Waits for requests and executes about `credit` bytes of them. Cancelling loses nothing.
+    /// With no credit it executes a few, deletes no expired keys, and may return nothing.
+    pub async fn next_events(&self, credit: u64) -> Vec<ReplicaEvent> {
         loop {
-            let messages = self.0.shared.queue.take_async(self.until_sweep()).await;
+            let timeout = if credit > 0 { self.until_sweep() } else { SWEEP_INTERVAL };
+            let messages = self.0.shared.queue.take_async(timeout).await;
             self.measure_at_times();
-            let events = self.execute(messages);
-            if !events.is_empty() {
+            let events = self.execute(messages, credit);
+            if !events.is_empty() || credit == 0 {
                 return events;
             }
         }
@@ -121,13 +79,16 @@ impl Replica {
 
     /// Executes messages until one batch is full. The others stay in the queue (backpressure): a
     /// short request may rewrite a large value, and each batch is in memory until it is applied.
-    fn execute(&self, messages: Vec<WriterMessage>) -> Vec<ReplicaEvent> {
+    fn execute(&self, messages: Vec<WriterMessage>, credit: u64) -> Vec<ReplicaEvent> {
         let mut state = self.0.state.lock();
         let (mut events, mut batch) = (Vec::new(), Batch::default());
-        state.prepare(self.0.shared.clock.now_ms(), &mut batch);
+        let bytes_max = credit.clamp(CREDIT_MIN, BATCH_BYTES_MAX as u64) as usize;
+        if credit > 0 {
+            state.prepare(self.0.shared.clock.now_ms(), &mut batch);
+        }
         state.engine.state.prefetch(messages.iter().flat_map(WriterMessage::keys));
         let (mut messages, mut permits) = (messages.into_iter(), 0);
-        while batch.records.len() < BATCH_BYTES_MAX
+        while batch.records.len() < bytes_max
             && let Some(message) = messages.next()
         {
             permits += message.permits();
@@ -220,6 +181,9 @@ impl Replica {
 
 /// How long to wait for requests if no key expires.
 const IDLE: Duration = Duration::from_secs(1);
+
+/// The bytes that a batch may have whatever the credit.
+const CREDIT_MIN: u64 = 64 << 10;
 
 /// Requests that arrive together have one outcome, and so are one entry. Beyond this size their
 /// further writes are refused: with one more commit, encoded, it must fit a message of 1 GiB.

@@ -28,7 +28,11 @@ fn apply(replica: &Replica, payload: LogPayload) {
 
 /// Commits what is proposed next, which is one entry. Returns its size.
 async fn commit(replica: &Replica) -> usize {
-    let events = replica.next_events().await;
+    commit_up_to(replica, u64::MAX).await
+}
+
+async fn commit_up_to(replica: &Replica, credit: u64) -> usize {
+    let events = replica.next_events(credit).await;
     let [ReplicaEvent::Propose(Proposal { records, .. })] = &events[..] else {
         panic!("{} events", events.len())
     };
@@ -72,6 +76,17 @@ async fn other_callers_wait_in_their_order_while_a_full_batch_is_replicated() {
 }
 
 #[tokio::test]
+async fn a_batch_ends_when_its_credit_is_used() {
+    let replica = leader();
+    let store = replica.store();
+    let set =
+        || store.run_all(vec![StoreWork::One(Command::set(&b"a"[..], Value::bytes(vec![b'x'; 100_000])))]);
+    let commits = async { [commit_up_to(&replica, 150_000).await, commit_up_to(&replica, 0).await] };
+    let (_, _, _, bytes) = tokio::join!(biased; set(), set(), set(), commits);
+    assert_eq!(bytes.map(|bytes| bytes / 100_000), [2, 1]);
+}
+
+#[tokio::test]
 async fn many_expired_keys_are_deleted_without_pauses() {
     let replica = leader();
     let store = replica.store();
@@ -82,6 +97,7 @@ async fn many_expired_keys_are_deleted_without_pauses() {
     tokio::join!(store.run_all((0..5_000).map(set).collect()), commit(&replica)).0.unwrap();
     store.clock().advance_ms(1);
     assert_eq!(replica.until_sweep(), Duration::ZERO);
+    assert!(replica.next_events(0).await.is_empty(), "unless there is no credit");
     while store.view().count(b"") > SWEEP_KEYS_MAX {
         commit(&replica).await;
     }

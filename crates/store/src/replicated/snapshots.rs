@@ -131,9 +131,11 @@ impl SnapshotTask {
         let (shared, directory) = (&replica.0.shared, &replica.0.options.data_dir);
         let began = Instant::now();
         shared.saving();
-        replica.0.is_saving.store(true, Ordering::SeqCst);
         let size = snapshot::size_of(&view.clone().into_state());
-        let written = disk::check_room(&*shared.disk, directory, size + margin_for(size)).and_then(|()| {
+        let room = replica.check_room_for_snapshot(size);
+        replica.0.snapshot_lacked_room.store(room.is_err(), Ordering::Relaxed);
+        let written = room.and_then(|()| {
+            *replica.0.saving.lock() = Some(size);
             let bytes = snapshot::write(&*shared.disk, directory, &view)?;
             let file = shared.disk.open(&snapshot::path(directory, record.revision))?;
             snapshot::read(BufReader::new(file), |_, _| {})?;
@@ -141,7 +143,7 @@ impl SnapshotTask {
             replica.0.snapshot_bytes.store(size, Ordering::Relaxed);
             Ok(bytes)
         });
-        replica.0.is_saving.store(false, Ordering::SeqCst);
+        *replica.0.saving.lock() = None;
         match &written {
             Ok(bytes) => events::snapshot_written(&shared.atlas, view.revision(), *bytes, began.elapsed()),
             Err(error) => {
@@ -170,6 +172,16 @@ impl Replica {
         self.0.shared.save_failed()
     }
 
+    /// Returns whether the last attempt lacked room, and a new one would not.
+    pub fn snapshot_fits_again(&self) -> bool {
+        self.0.snapshot_lacked_room.load(Ordering::Relaxed)
+            && self.check_room_for_snapshot(self.next_snapshot_bytes()).is_ok()
+    }
+
+    fn check_room_for_snapshot(&self, bytes: u64) -> io::Result<()> {
+        disk::check_room(&*self.0.shared.disk, &self.0.options.data_dir, bytes + margin_for(bytes))
+    }
+
     /// Returns the last snapshot.
     pub fn snapshot_file(&self) -> Option<SnapshotFile> {
         let manifest = self.0.manifest.lock();
@@ -192,9 +204,8 @@ impl Replica {
         }
         let file = disk.append(&path)?;
         let written = file.length()?;
-        if let Err(error) =
-            disk::check_room(&*disk, directory, length.saturating_sub(written) + margin_for(length))
-        {
+        let needed = length.saturating_sub(written) + margin_for(length) + self.saving_bytes().unwrap_or(0);
+        if let Err(error) = disk::check_room(&*disk, directory, needed) {
             drop(file);
             return disk.remove(&path).and(Err(error));
         }
@@ -270,10 +281,10 @@ fn remove_unless_named(disk: &dyn Disk, directory: &Path, revision: u64) {
     }
 }
 
-/// The bytes that a snapshot must leave free, for the log that grows meanwhile and the manifest. A
-/// small one is over soon, and may be the only way to make room.
+/// The bytes that a snapshot must leave free, for the manifest and for the log, until writes stall.
+/// A small one is over soon, and may be the only way to make room.
 fn margin_for(snapshot_bytes: u64) -> u64 {
-    snapshot_bytes.clamp(64 << 10, RESERVE / 4)
+    snapshot_bytes.clamp(64 << 10, RESERVE / 16)
 }
 
 fn is_part(path: &Path) -> bool {

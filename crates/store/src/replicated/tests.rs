@@ -185,7 +185,7 @@ async fn a_request_waits_for_the_cluster_and_learns_what_became_of_it() {
         let command = Command::set(key.as_bytes(), Value::bytes(&b"value"[..]));
         tokio::spawn(async move { store.run(command).await })
     };
-    let proposal = async || match replica.next_events().await.pop() {
+    let proposal = async || match replica.next_events(u64::MAX).await.pop() {
         Some(ReplicaEvent::Propose(proposal)) => LogPayload::Records(proposal.records),
         other => panic!("{other:?}"),
     };
@@ -195,7 +195,7 @@ async fn a_request_waits_for_the_cluster_and_learns_what_became_of_it() {
     let refused = run("a");
     tokio::select! {
         refused = refused => assert_eq!(refused.unwrap().err(), Some(StoreError::NotLeader { leader: None })),
-        event = replica.next_events() => panic!("{event:?}"),
+        event = replica.next_events(u64::MAX) => panic!("{event:?}"),
     }
     replica.set_leader(Some(1), None);
     apply(1, 1, LogPayload::Blank);
@@ -226,7 +226,7 @@ async fn a_handle_of_an_earlier_tenure_cannot_write() {
     let write = async |store: &Store| {
         tokio::select! {
             refused = store.run(Command::set(*b"key", Value::bytes(*b"value"))) => refused.map(|_| 0),
-            proposed = replica.next_events() => Ok(proposed.len()),
+            proposed = replica.next_events(u64::MAX) => Ok(proposed.len()),
         }
     };
     assert_eq!(write(&earlier).await, Err(StoreError::NotLeader { leader: None }));

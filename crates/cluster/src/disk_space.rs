@@ -6,7 +6,7 @@ use std::time::Duration;
 use store::DiskSpace;
 use tokio::time::{Instant, sleep};
 
-use crate::free_space::DiskReport;
+use crate::follower_report::FollowerReport;
 use crate::node::{HOUSEKEEPING, RaftNode};
 use crate::state_machine::blocking;
 
@@ -56,7 +56,7 @@ impl RaftNode {
     }
 
     /// Returns so many bytes of their reports as the followers have that a majority needs.
-    pub(crate) fn room_of_quorum(&self, bytes: fn(&DiskReport) -> u64) -> Option<u64> {
+    pub(crate) fn room_of_quorum(&self, bytes: fn(&FollowerReport) -> u64) -> Option<u64> {
         let voters = Vec::from_iter(self.server_metrics().membership_config.voter_ids());
         self.free_space.of_quorum(&voters, 2 * self.options.election_timeout.get(), bytes)
     }

@@ -1,15 +1,18 @@
 //! The leader lease: for a while after a majority has answered the leader, no other node can be
 //! elected.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use openraft::Instant as _;
 use openraft::async_runtime::watch::WatchReceiver;
+use openraft::{Instant as _, ReadPolicy};
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use crate::network::CurrentMembers;
 use crate::node::RaftNode;
 
 /// The end of a lease that has expired.
@@ -50,6 +53,24 @@ impl Debug for LeaderLease {
     }
 }
 
+/// For how long each follower votes for nobody else, in milliseconds. That is by its own election
+/// timeout, which may be shorter than the leader's.
+#[derive(Default, Debug)]
+pub(crate) struct FollowerLeases(Mutex<BTreeMap<u64, u64>>);
+
+impl FollowerLeases {
+    /// Notes what a follower has reported, before its response counts for a lease.
+    pub(crate) fn note(&self, follower: u64, lease_ms: u64, members: &CurrentMembers) {
+        let (members, mut leases) = (members.lock(), self.0.lock());
+        leases.retain(|id, _| members.contains_key(id));
+        leases.insert(follower, lease_ms);
+    }
+
+    fn shortest(&self) -> Duration {
+        self.0.lock().values().min().map_or(Duration::MAX, |ms| Duration::from_millis(*ms))
+    }
+}
+
 impl RaftNode {
     /// Whether this node leads, and no other one can.
     pub(crate) fn leads(&self) -> bool {
@@ -61,7 +82,7 @@ impl RaftNode {
     pub(crate) fn has_majority(&self) -> bool {
         match self.leading_term() {
             Some(term) => self.lease_left(term).is_some(),
-            None => self.heard.lock().is_some_and(|last| last.elapsed() < self.lease_duration()),
+            None => self.heard.lock().is_some_and(|last| last.elapsed() < self.own_lease()),
         }
     }
 
@@ -101,8 +122,18 @@ impl RaftNode {
         Some(if is_alone { Duration::ZERO } else { now.last_quorum_acked.as_ref()?.elapsed() })
     }
 
-    /// A follower votes for nobody for so long after it has heard its leader.
+    /// Whether reads may go by this policy. Openraft's own lease ignores the timeouts of others.
+    pub(crate) fn may_read_by(&self, policy: &ReadPolicy) -> bool {
+        !matches!(policy, ReadPolicy::LeaseRead) || self.has_majority()
+    }
+
+    /// How long a response of a majority keeps any other node from being elected.
     fn lease_duration(&self) -> Duration {
+        self.own_lease().min(self.follower_leases.shortest())
+    }
+
+    /// As a follower, this node votes for nobody for so long after it has heard its leader.
+    pub(crate) fn own_lease(&self) -> Duration {
         2 * self.options.election_timeout.get()
     }
 }

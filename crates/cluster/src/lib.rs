@@ -5,12 +5,12 @@
 //! client is told are ours.
 //!
 //! Reading order: `options`, `raft_types`, `log_storage`, `state_machine` (what the consensus works
-//! on), `wire`, `append_stream`, `network`, `handler`, `validation`, `snapshot_transfer` (between
-//! nodes), `node`, `lease`, `proposer`, `members`, `admission`, `removal`, `admin`, `transfer`,
-//! `maintenance`, `clock_skew`, `disk_space`, `free_space`, `write_stall`, `disk_stall`,
-//! `replication_stall`, `reachability`, `quorum_loss`, `drift`, `statistics`; `tcp`, `resolver`,
-//! `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`, `leader_channel`, `read_index`,
-//! `cluster_node` (sockets and threads).
+//! on), `wire`, `follower_report`, `append_stream`, `network`, `handler`, `validation`,
+//! `snapshot_transfer` (between nodes), `node`, `lease`, `proposer`, `members`, `admission`,
+//! `removal`, `admin`, `transfer`, `maintenance`, `clock_skew`, `disk_space`, `free_space`,
+//! `write_stall`, `disk_stall`, `replication_stall`, `reachability`, `quorum_loss`, `drift`,
+//! `statistics`; `tcp`, `resolver`, `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`,
+//! `leader_channel`, `read_index`, `cluster_node` (sockets and threads).
 
 mod admin;
 mod admin_request;
@@ -29,6 +29,7 @@ mod drift;
 mod duplicate;
 mod eligibility;
 mod error;
+mod follower_report;
 mod free_space;
 mod handler;
 mod lagging;

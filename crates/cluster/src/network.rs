@@ -23,8 +23,10 @@ use store::{FlushMode, SnapshotFile, encode_entries};
 use tokio::time::Instant;
 
 use crate::append_stream::join_commits;
+use crate::follower_report::FollowerReport;
 use crate::free_space::FreeSpace;
 use crate::lagging::LaggingFollowers;
+use crate::lease::FollowerLeases;
 use crate::log_reversion::ConfirmedEntries;
 use crate::raft_types::{Member, RaftTypes, entry, log_id, position, raft_vote, vote};
 use crate::replication_stall::ReplicationHealth;
@@ -70,6 +72,7 @@ pub(crate) struct Network<D> {
     pub(crate) members: CurrentMembers,
     pub(crate) lagging: Arc<LaggingFollowers>,
     pub(crate) free_space: Arc<FreeSpace>,
+    pub(crate) leases: Arc<FollowerLeases>,
     pub(crate) health: Arc<ReplicationHealth>,
     pub(crate) confirmed: ConfirmedEntries,
     pub(crate) mode: FlushMode,
@@ -130,7 +133,9 @@ impl<D: Dial> RaftPeer<D> {
         self.count(kind, began, matches!(answered, Ok(Ok(_))));
         match answered {
             Ok(Ok((response @ NodeResponse::Appended(_), report))) => {
-                self.network.free_space.note_report(self.target, &report);
+                let report = FollowerReport::decode(&report);
+                self.network.free_space.note_report(self.target, report);
+                self.network.leases.note(self.target, report.lease_ms, &self.network.members);
                 Ok(response)
             }
             Ok(Ok((response, _))) => Ok(response),

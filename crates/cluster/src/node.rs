@@ -9,9 +9,8 @@ use futures_util::{FutureExt, TryFutureExt};
 use openraft::Raft;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::metrics::{RaftMetrics, RaftServerMetrics};
-use openraft::raft::ReadPolicy;
 use parking_lot::Mutex;
-use store::{FlushMode, Replica, ReplicaStart, ReplicatedLog, Store, StoreError};
+use store::{FlushMode, Replica, ReplicaStart, ReplicatedLog, Store};
 use tokio::sync::broadcast;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -21,12 +20,13 @@ use crate::drift::ConfigDrift;
 use crate::error::ClusterError;
 use crate::free_space::FreeSpace;
 use crate::lagging::LaggingFollowers;
+use crate::lease::FollowerLeases;
 use crate::log_reversion::ConfirmedEntries;
 use crate::log_storage::LogStorage;
 use crate::maintenance::STATISTICS;
 use crate::members::{AskAnyone, ask_anyone};
 use crate::network::{CurrentMembers, Dial, Network};
-use crate::options::{ClusterOptions, FollowerWrites, ReadConsistency};
+use crate::options::{ClusterOptions, FollowerWrites};
 use crate::predecessor::Predecessor;
 use crate::raft_config::raft_config;
 use crate::raft_types::{Member, RaftTypes};
@@ -53,6 +53,7 @@ pub(crate) struct RaftNode {
     pub(crate) catch_up: CatchUpTarget,
     pub(crate) lagging: Arc<LaggingFollowers>,
     pub(crate) free_space: Arc<FreeSpace>,
+    pub(crate) follower_leases: Arc<FollowerLeases>,
     pub(crate) write_stall: Mutex<WriteStall>,
     /// One change of the members at a time.
     pub(crate) changing: tokio::sync::Mutex<()>,
@@ -107,13 +108,14 @@ impl RaftNode {
         let (registry, clock) = (store.metrics().registry(), store.clock().clone());
         let statistics = Statistics::new(&member.name, registry, clock, replica.read_note(STATISTICS));
         let statistics = Arc::new(statistics.map_err(|error| ClusterError::Raft(error.to_string()))?);
-        let (members, lagging, free_space, health) = Default::default();
+        let (members, lagging, free_space, follower_leases, health) = Default::default();
         let network = Arc::new(Network {
             node: id,
             dial: Arc::clone(&dial),
             members: Arc::clone(&members),
             lagging: Arc::clone(&lagging),
             free_space: Arc::clone(&free_space),
+            leases: Arc::clone(&follower_leases),
             health: Arc::clone(&health),
             confirmed: ConfirmedEntries::default(),
             mode,
@@ -139,6 +141,7 @@ impl RaftNode {
             catch_up: CatchUpTarget::default(),
             lagging,
             free_space,
+            follower_leases,
             write_stall: Mutex::default(),
             changing,
             heard: Mutex::default(),
@@ -271,34 +274,5 @@ impl RaftNode {
         self.replica.set_leader(None, None);
         self.replica.fail(&reason);
         self.replica.close();
-    }
-
-    /// Lets reads go on once this node knows that it has every write before them.
-    async fn confirm_reads(self: Arc<Self>) {
-        loop {
-            let reads = self.replica.pending_reads().await;
-            let policy = match self.options.reads {
-                ReadConsistency::Local => None,
-                ReadConsistency::Linearizable => Some(ReadPolicy::ReadIndex),
-                ReadConsistency::Lease => Some(ReadPolicy::LeaseRead),
-            };
-            let result = match policy {
-                None => Ok(None),
-                Some(policy) => self.confirm(policy).await,
-            };
-            reads.answer(&result);
-        }
-    }
-
-    /// Makes sure that this node leads, and has applied everything that was committed before.
-    /// Returns the term.
-    async fn confirm(&self, policy: ReadPolicy) -> Result<Option<u64>, StoreError> {
-        // If another node leads now, what this one waits for may never come.
-        let limit = 2 * self.options.election_timeout.get();
-        let confirmed = tokio::time::timeout(limit, self.raft.ensure_linearizable(policy)).await;
-        match confirmed {
-            Ok(Ok(_)) => self.replica.leads_in().map(Some).ok_or_else(|| self.replica.not_leader()),
-            Ok(Err(_)) | Err(_) => Err(self.replica.not_leader()),
-        }
     }
 }

@@ -1,11 +1,14 @@
-//! Follower reads (ReadIndex): a node asks the leader for its commit index, and waits until it has
-//! applied that much. Its own store then has every write that was answered before the question.
+//! Linearizable reads (ReadIndex). The leader confirms that it still leads. A follower asks it for
+//! its commit index, and waits until it has applied that much. Its own store then has every write
+//! that was answered before the question.
 
 use std::io;
+use std::sync::Arc;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use openraft::ReadPolicy;
+use store::StoreError;
 use tokio::time::timeout;
 
 use crate::leader_channel::LeaderChannel;
@@ -13,6 +16,8 @@ use crate::node::RaftNode;
 use crate::options::ReadConsistency;
 use crate::relay::Relay;
 use crate::wire::NodeRequest;
+
+const UNCONFIRMED: &str = "no majority has confirmed the leader";
 
 /// Makes reads from the store of this node linearizable, whether it leads or follows.
 #[derive(Debug)]
@@ -48,9 +53,44 @@ impl RaftNode {
             ReadConsistency::Linearizable => ReadPolicy::ReadIndex,
             ReadConsistency::Lease | ReadConsistency::Local => ReadPolicy::LeaseRead,
         };
+        if !self.may_read_by(&policy) {
+            return Err(UNCONFIRMED);
+        }
         match timeout(2 * self.options.election_timeout.get(), self.raft.get_read_linearizer(policy)).await {
             Ok(Ok(confirmed)) => Ok(confirmed.read_log_id().index()),
-            Ok(Err(_)) | Err(_) => Err("no majority has confirmed the leader"),
+            Ok(Err(_)) | Err(_) => Err(UNCONFIRMED),
+        }
+    }
+
+    /// Lets reads go on once this node knows that it has every write before them.
+    pub(crate) async fn confirm_reads(self: Arc<Self>) {
+        loop {
+            let reads = self.replica.pending_reads().await;
+            let policy = match self.options.reads {
+                ReadConsistency::Local => None,
+                ReadConsistency::Linearizable => Some(ReadPolicy::ReadIndex),
+                ReadConsistency::Lease => Some(ReadPolicy::LeaseRead),
+            };
+            let result = match policy {
+                None => Ok(None),
+                Some(policy) => self.confirm(policy).await,
+            };
+            reads.answer(&result);
+        }
+    }
+
+    /// Makes sure that this node leads, and has applied everything that was committed before.
+    /// Returns the term.
+    async fn confirm(&self, policy: ReadPolicy) -> Result<Option<u64>, StoreError> {
+        if !self.may_read_by(&policy) {
+            return Err(self.replica.not_leader());
+        }
+        // If another node leads now, what this one waits for may never come.
+        let limit = 2 * self.options.election_timeout.get();
+        let confirmed = timeout(limit, self.raft.ensure_linearizable(policy)).await;
+        match confirmed {
+            Ok(Ok(_)) => self.replica.leads_in().map(Some).ok_or_else(|| self.replica.not_leader()),
+            Ok(Err(_)) | Err(_) => Err(self.replica.not_leader()),
         }
     }
 }

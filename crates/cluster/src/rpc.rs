@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::administrator::Administrator;
+use crate::follower_report::FollowerReport;
 use crate::handler;
 use crate::network::{Dial, NodeLink, transmission_time};
 use crate::node::RaftNode;
@@ -93,13 +94,21 @@ impl RaftNode {
             NodeRequest::Append { .. } => {
                 self.free_space.note_appended(bytes.len());
                 let response = self.handle(request, bytes).await;
-                return (response, self.free_space.report(self.own_credit()));
+                return (response, self.follower_report().encode());
             }
             request => return (self.handle(request, bytes).await, Vec::new()),
         };
         match program.call(bytes).await {
             Ok(response) => (NodeResponse::Done(true.into()), response),
             Err(text) => (handler::error(text), Vec::new()),
+        }
+    }
+
+    fn follower_report(&self) -> FollowerReport {
+        FollowerReport {
+            free: self.free_space.own().unwrap_or(u64::MAX),
+            credit: self.own_credit(),
+            lease_ms: self.own_lease().as_millis() as u64,
         }
     }
 }

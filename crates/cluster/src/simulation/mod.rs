@@ -7,6 +7,7 @@ mod gray_failures;
 mod history;
 mod invalid_requests;
 mod lagging;
+mod leases;
 mod membership;
 mod trouble;
 mod wire;

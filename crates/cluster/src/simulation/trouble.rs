@@ -38,7 +38,8 @@ impl World {
         };
         let deps = StoreDeps { disk: Arc::new(disk), clock, metrics: Arc::default() };
         let started = open_replica(&StoreOptions::default(), deps, FlushMode::Caller).unwrap();
-        let options = options(number, machines);
+        let mut options = options(number, machines);
+        (self.machines.lock()[number].configure)(&mut options);
         let member = Member {
             name: options.node.clone(),
             address: number.to_string(),
@@ -100,7 +101,7 @@ impl World {
     }
 
     /// Nobody reaches a machine, and it reaches nobody.
-    fn isolate(&self, number: usize) {
+    pub(super) fn isolate(&self, number: usize) {
         let both = |machine| [(number, machine), (machine, number)];
         let others = (0..self.len()).filter(|machine| *machine != number);
         self.cut.lock().extend(others.flat_map(both));

@@ -66,7 +66,7 @@ impl NodeLink for WireTo {
             });
         }
         let wanted = if let NodeRequest::Vote(wanted) = &request { Some(wanted.vote) } else { None };
-        let mut response = target.handle(request, bytes).await;
+        let (mut response, report) = target.answer(request, bytes).await;
         if let NodeResponse::Vote { vote, granted, .. } = &mut response {
             if world.breaks(Rule::OneVote) {
                 (*vote, *granted) = (wanted.unwrap_or(*vote), true);
@@ -78,6 +78,6 @@ impl NodeLink for WireTo {
         if !world.passes(to, from) {
             return std::future::pending().await;
         }
-        Ok((response, Bytes::new()))
+        Ok((response, report.into()))
     }
 }

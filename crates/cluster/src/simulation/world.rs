@@ -36,6 +36,8 @@ pub(super) struct Machine {
     pub(super) clock: Clock,
     /// The features of its program.
     pub(super) level: u32,
+    /// Changes its options at each start.
+    pub(super) configure: fn(&mut ClusterOptions),
     pub(super) node: Option<Arc<RaftNode>>,
 }
 
@@ -112,6 +114,7 @@ impl World {
             level: FEATURE_LEVEL,
             // Clocks differ.
             clock: Clock::manual(1_800_000_000_000 + 700 * number as u64),
+            configure: |_| {},
             node: None,
         };
         Arc::new(Self {

@@ -66,22 +66,20 @@ impl RaftNode {
     pub(crate) async fn confirm_reads(self: Arc<Self>) {
         loop {
             let reads = self.replica.pending_reads().await;
-            let policy = match self.options.reads {
-                ReadConsistency::Local => None,
-                ReadConsistency::Linearizable => Some(ReadPolicy::ReadIndex),
-                ReadConsistency::Lease => Some(ReadPolicy::LeaseRead),
-            };
-            let result = match policy {
-                None => Ok(None),
-                Some(policy) => self.confirm(policy).await,
-            };
-            reads.answer(&result);
+            match self.options.reads {
+                ReadConsistency::Linearizable => reads.answer(&self.confirm(ReadPolicy::ReadIndex).await),
+                ReadConsistency::Lease => reads.answer(&self.confirm(ReadPolicy::LeaseRead).await),
+                ReadConsistency::Local => {
+                    let term = self.replica.leads_in().filter(|_| self.has_majority());
+                    reads.answer_locally(&term.ok_or_else(|| self.replica.not_leader()));
+                }
+            }
         }
     }
 
     /// Makes sure that this node leads, and has applied everything that was committed before.
     /// Returns the term.
-    async fn confirm(&self, policy: ReadPolicy) -> Result<Option<u64>, StoreError> {
+    async fn confirm(&self, policy: ReadPolicy) -> Result<u64, StoreError> {
         if !self.may_read_by(&policy) {
             return Err(self.replica.not_leader());
         }
@@ -89,7 +87,7 @@ impl RaftNode {
         let limit = 2 * self.options.election_timeout.get();
         let confirmed = timeout(limit, self.raft.ensure_linearizable(policy)).await;
         match confirmed {
-            Ok(Ok(_)) => self.replica.leads_in().map(Some).ok_or_else(|| self.replica.not_leader()),
+            Ok(Ok(_)) => self.replica.leads_in().ok_or_else(|| self.replica.not_leader()),
             Ok(Err(_)) | Err(_) => Err(self.replica.not_leader()),
         }
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use base::DurationOption;
-use store::{Command, Value};
+use store::{Command, ReadOp, Value};
 
 use super::world::World;
 use super::{in_simulated_time, until};
@@ -35,6 +35,18 @@ fn a_lease_lasts_no_longer_than_the_election_timeout_of_the_followers() {
         assert!(!leader.leads());
         leader.read_index().await.unwrap_err();
         leader.store().linearize().await.unwrap_err();
+        world.stop().await;
+    });
+}
+
+#[test]
+fn with_local_reads_a_write_that_changes_nothing_still_needs_the_leader() {
+    in_simulated_time(async {
+        let (world, leader) = deposed(|options| options.reads = ReadConsistency::Local).await;
+        let store = leader.store();
+        store.linearize().await.unwrap();
+        store.run(Command::Read(ReadOp::new(|_| Vec::new()))).await.unwrap().unwrap();
+        store.run(Command::delete(*b"new")).await.unwrap_err();
         world.stop().await;
     });
 }

@@ -126,7 +126,7 @@ impl ReplicaState {
         self.committed = proposal.state;
         applied.commits.extend(proposal.commits);
         applied.replies.extend(proposal.answers.into_iter().map(|(answer, done)| (answer, Ok(done))));
-        applied.seen.push(HeldReplies { term: proposal.term, replies: proposal.seen });
+        applied.seen.push(HeldReplies { term: proposal.term, has_writes: true, replies: proposal.seen });
     }
 
     /// Applies the records of another node, unless they do not follow what was applied.

@@ -40,6 +40,8 @@ pub(super) struct Batch {
     pub(super) records: Vec<u8>,
     pub(super) commits: Vec<CommitRecord>,
     pub(super) answers: Vec<(ReplyTo, Vec<WorkResult>)>,
+    /// Whether a write was executed, even one that changed nothing.
+    pub(super) has_writes: bool,
 }
 
 impl Batch {

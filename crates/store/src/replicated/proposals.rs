@@ -233,6 +233,7 @@ impl ReplicaState {
                 let refusal = CommandError::CommitBytes { limit: ENTRY_BYTES_MAX };
                 return WorkResult::Failed(StoreError::Refused(refusal));
             }
+            batch.has_writes |= !work.is_read();
             let (done, commit) = self.engine.apply(work, at);
             events::refused(&shared.atlas, &done);
             let written = commit.map_or(0, |commit| batch.add(commit));
@@ -245,7 +246,7 @@ impl ReplicaState {
     /// Puts a batch in flight. Requests that changed nothing wait for those before them, whose
     /// effects they may have seen, or like reads.
     fn propose(&mut self, batch: Batch, reads: Option<&ReadGate>) -> Option<ReplicaEvent> {
-        let Batch { records, commits, mut answers } = batch;
+        let Batch { records, commits, mut answers, has_writes } = batch;
         if commits.is_empty() {
             // What failed has seen nothing.
             let failed = |(_, done): &mut (_, Vec<WorkResult>)| {
@@ -257,7 +258,7 @@ impl ReplicaState {
                 (Some(before), _) => before.seen.extend(answers),
                 // On a follower there is no term: only local reads count then.
                 (None, Some(reads)) => {
-                    reads.hold(HeldReplies { term: self.elected.unwrap_or(0), replies: answers });
+                    reads.hold(HeldReplies { term: self.elected.unwrap_or(0), has_writes, replies: answers });
                 }
                 (None, None) => {}
             }

@@ -26,6 +26,8 @@ enum Waiting {
 #[derive(Debug)]
 pub(super) struct HeldReplies {
     pub(super) term: u64,
+    /// Whether a write is among them, such as the deletion of a key that this node does not have.
+    pub(super) has_writes: bool,
     pub(super) replies: Vec<(ReplyTo, Vec<WorkResult>)>,
 }
 
@@ -76,17 +78,29 @@ impl ReadGate {
 }
 
 impl PendingReads {
-    /// Lets the reads go on, or fails them. `term` is the one in which this node leads; `None` lets
-    /// all of them see whatever this node has applied.
-    pub fn answer(self, result: &Result<Option<u64>, StoreError>) {
+    /// Lets the reads go on, or fails them. `leads` is the term in which this node leads.
+    pub fn answer(self, leads: &Result<u64, StoreError>) {
+        self.release(leads, false);
+    }
+
+    /// Lets reads see whatever this node has applied. Only writes that changed nothing depend on
+    /// the term in which it `leads`.
+    pub fn answer_locally(self, leads: &Result<u64, StoreError>) {
+        self.release(leads, true);
+    }
+
+    fn release(self, leads: &Result<u64, StoreError>, is_local: bool) {
         let mut replies = Vec::new();
         for waiting in self.0 {
             match waiting {
                 // The caller may be gone.
-                Waiting::View(waiting) => drop(waiting.send(result.clone().map(drop))),
+                Waiting::View(waiting) => {
+                    drop(waiting.send(if is_local { Ok(()) } else { leads.clone().map(drop) }));
+                }
                 Waiting::Replies(held) => {
-                    let reply = |done| match result {
-                        Ok(term) if term.is_none_or(|term| term == held.term) => Ok(done),
+                    let reply = |done| match leads {
+                        _ if is_local && !held.has_writes => Ok(done),
+                        Ok(term) if *term == held.term => Ok(done),
                         Ok(_) => Err(StoreError::NotLeader { leader: None }),
                         Err(error) => Err(error.clone()),
                     };

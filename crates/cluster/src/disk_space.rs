@@ -48,10 +48,9 @@ impl RaftNode {
     async fn measure_disk(&self) -> DiskSpace {
         let (replica, log) = (self.replica.clone(), self.log.clone());
         let of_quorum = self.room_of_quorum(|report| report.free);
+        let free = blocking(self.mode, move || Ok(replica.measure_disk(&log, of_quorum)));
         // It fails only if the runtime ends.
-        if let Ok(Some(free)) = blocking(self.mode, move || Ok(replica.measure_disk(&log, of_quorum))).await {
-            self.free_space.set_own(free);
-        }
+        self.free_space.measure(async { free.await.ok()? }).await;
         self.store().disk_space()
     }
 

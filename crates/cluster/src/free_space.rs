@@ -1,6 +1,7 @@
 //! The free disk space of the nodes, for the disk reserve.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -11,25 +12,49 @@ use crate::follower_report::FollowerReport;
 /// Free bytes: of this node, and of those that have followed it.
 #[derive(Default, Debug)]
 pub(crate) struct FreeSpace {
-    /// The last measurement, less the entries that were appended since.
-    own: Mutex<Option<u64>>,
+    own: Mutex<LogBytes>,
     /// The last report of each node, and when it came.
     reported: Mutex<BTreeMap<u64, (FollowerReport, Instant)>>,
 }
 
+/// Totals since this node has started.
+#[derive(Default, Debug)]
+struct LogBytes {
+    appended: u64,
+    written: u64,
+    /// The value of `appended` at which the disk is full.
+    capacity: Option<u64>,
+}
+
+/// Entries that are not written yet.
+pub(crate) struct PendingAppend(Arc<FreeSpace>, u64);
+
+impl Drop for PendingAppend {
+    fn drop(&mut self) {
+        self.0.own.lock().written += self.1;
+    }
+}
+
 impl FreeSpace {
-    pub(crate) fn set_own(&self, bytes: u64) {
-        *self.own.lock() = Some(bytes);
+    /// Measures the free bytes of this node. Entries that are on their way to the disk meanwhile
+    /// are subtracted, because it may not count them yet.
+    pub(crate) async fn measure(&self, free: impl Future<Output = Option<u64>>) {
+        let written = self.own.lock().written;
+        if let Some(free) = free.await {
+            self.own.lock().capacity = Some(free.saturating_add(written));
+        }
     }
 
+    /// The last measurement, less the entries that were appended since.
     pub(crate) fn own(&self) -> Option<u64> {
-        *self.own.lock()
+        let own = self.own.lock();
+        Some(own.capacity?.saturating_sub(own.appended))
     }
 
-    /// Counts the bytes of entries that go to the log.
-    pub(crate) fn note_appended(&self, bytes: usize) {
-        let mut own = self.own.lock();
-        *own = own.map(|free| free.saturating_sub(bytes as u64));
+    /// Counts the bytes of entries that go to the log. Drop the result once they are written.
+    pub(crate) fn begin_append(self: &Arc<Self>, bytes: usize) -> PendingAppend {
+        self.own.lock().appended += bytes as u64;
+        PendingAppend(Arc::clone(self), bytes as u64)
     }
 
     pub(crate) fn note_report(&self, follower: u64, report: FollowerReport) {
@@ -60,6 +85,21 @@ mod tests {
 
     fn report(free: u64) -> FollowerReport {
         FollowerReport { free, credit: 0, lease_ms: 0 }
+    }
+
+    #[tokio::test]
+    async fn a_measurement_does_not_forget_entries_that_are_not_written_yet() {
+        let space = Arc::new(FreeSpace::default());
+        drop(space.begin_append(1));
+        let pending = space.begin_append(10);
+        let measurement = async {
+            drop((pending, space.begin_append(20)));
+            Some(100)
+        };
+        space.measure(measurement).await;
+        assert_eq!(space.own(), Some(70));
+        space.measure(async { Some(70) }).await;
+        assert_eq!(space.own(), Some(70));
     }
 
     #[tokio::test(start_paused = true)]

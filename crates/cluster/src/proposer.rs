@@ -56,7 +56,7 @@ impl RaftNode {
     /// not accepted.
     async fn submit(&self, proposal: Proposal) -> impl Future<Output = Option<Proposal>> + Send + use<> {
         let (responder, outcome) = OneshotResponder::new_pair();
-        self.free_space.note_appended(proposal.records.len());
+        let pending = self.free_space.begin_append(proposal.records.len());
         let records = LogRecords(proposal.records.clone());
         let sent = self.raft.write(records).with_leader(proposal.term).responder(responder).await;
         async move {
@@ -67,6 +67,7 @@ impl RaftNode {
                 Ok(Err(_)) => true,
                 Err(_) => sent.is_err(),
             };
+            drop(pending);
             refused.then_some(proposal)
         }
     }

@@ -92,7 +92,7 @@ impl RaftNode {
                 );
             }
             NodeRequest::Append { .. } => {
-                self.free_space.note_appended(bytes.len());
+                let _pending = self.free_space.begin_append(bytes.len());
                 let response = self.handle(request, bytes).await;
                 return (response, self.follower_report().encode());
             }

@@ -91,3 +91,4 @@ pub use tcp::{Stream, call};
 pub use tls::NODE_NAME;
 pub use transfer::TransferRequest;
 pub use wire::{ClientPort, Departure, NodeRequest, NodeResponse};
+pub use write_stall::WriteStallBypass;

@@ -5,13 +5,14 @@
 //! It is flow control by credit. A leader proposes what its own disk and those of a majority can
 //! take. Any other follower refuses entries for the time of its compaction, and catches up later.
 
-use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use store::{RECLAIMABLE_MIN, STALL_BYTES};
 use tokio::time::{Instant, sleep};
 
 use crate::node::RaftNode;
+use crate::relay::Relay;
 
 /// The room beside a snapshot below which a follower refuses entries. It is less than
 /// [`STALL_BYTES`], so that the leader stalls first: a batch that no majority takes would time out.
@@ -40,6 +41,24 @@ struct DiskUsage {
 pub(crate) struct WriteStall {
     /// Since when writes wait without a running snapshot, and what was reclaimable then.
     waiting: Option<(Instant, u64)>,
+    bypass: Weak<()>,
+}
+
+/// While it exists, a write stall only slows writes down.
+#[derive(Debug)]
+#[must_use]
+pub struct WriteStallBypass {
+    _alive: Arc<()>,
+}
+
+impl Relay {
+    /// Lets a leader that takes no more requests finish the last ones: its clients would wait for
+    /// its compaction, although another node could lead.
+    pub fn bypass_write_stall(&self) -> WriteStallBypass {
+        let alive = Arc::default();
+        self.node.write_stall.lock().bypass = Arc::downgrade(&alive);
+        WriteStallBypass { _alive: alive }
+    }
 }
 
 impl WriteStall {
@@ -65,8 +84,7 @@ impl WriteStall {
 }
 
 impl RaftNode {
-    /// Waits until this node may propose, or no longer leads. Returns how many bytes. A leader that
-    /// stops or hands over only pauses: its clients would wait for it, although another could lead.
+    /// Waits until this node may propose, or no longer leads. Returns how many bytes.
     pub(crate) async fn wait_for_credit(&self) -> u64 {
         let mut pauses = 0;
         loop {
@@ -75,7 +93,7 @@ impl RaftNode {
                 return credit;
             }
             sleep(RECHECK).await;
-            if self.transfers.is_running() || self.draining.load(Ordering::Relaxed) {
+            if self.write_stall.lock().bypass.strong_count() > 0 {
                 return 0;
             }
             pauses += 1;

@@ -44,6 +44,7 @@ pub(super) async fn step_down(
     cause: HandoverCause,
     transfer: impl Future<Output = ()>,
 ) -> bool {
+    let _bypass = relay.bypass_write_stall();
     tokio::select! {
         () = async { server.hand_over(cause, relay.client_urls().await).await } => {}
         () = lost(tenure) => {

@@ -95,6 +95,7 @@ impl<'a> StorePort<'a> {
 
 /// Finishes the commands that have begun, and has the followers pass on their answers.
 async fn drain(port: &AtlasPort, node: &ClusterNode) {
+    let _bypass = node.relay().bypass_write_stall();
     if tokio::time::timeout(DRAIN_MAX, port.drain()).await.is_err() {
         tracing::warn!("the drain ended before all commands were done");
     }

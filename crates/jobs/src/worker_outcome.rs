@@ -34,7 +34,10 @@ impl OutcomeReporter<'_> {
                 let permanent = !matches!(
                     error,
                     QueueError::Refused(
-                        CommandError::Declined | CommandError::Quota { .. } | CommandError::DiskNearlyFull
+                        CommandError::Declined
+                            | CommandError::Quota { .. }
+                            | CommandError::DiskNearlyFull
+                            | CommandError::DeletionTooLarge
                     )
                 );
                 self.nack(JobFailure { permanent, ..error.into() }).await

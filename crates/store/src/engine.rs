@@ -26,13 +26,15 @@ pub(super) struct CommandEngine {
     pending: Vec<Change>,
     /// Their approximate size in bytes.
     pending_bytes: usize,
+    /// The part of that which deletes keys.
+    deletion_bytes: usize,
     /// The entries before these changes, while the commit can still be rolled back.
     undo: Option<UndoLog>,
 }
 
 impl CommandEngine {
     pub(super) fn new(state: StoreState, limits: StoreLimits) -> Self {
-        Self { state, limits, pending: Vec::new(), pending_bytes: 0, undo: None }
+        Self { state, limits, pending: Vec::new(), pending_bytes: 0, deletion_bytes: 0, undo: None }
     }
 
     /// Executes a request at a given time. Returns its result, and the commit if anything changed.
@@ -82,7 +84,7 @@ impl CommandEngine {
 
     /// Creates a commit of the pending changes, if any.
     fn finish_commit(&mut self, at: u64) -> Option<CommitRecord> {
-        self.pending_bytes = 0;
+        (self.pending_bytes, self.deletion_bytes) = (0, 0);
         if self.pending.is_empty() {
             return None;
         }
@@ -151,7 +153,7 @@ impl CommandEngine {
             undo.roll_back(&mut self.state);
         }
         self.pending.truncate(changes);
-        self.pending_bytes = bytes;
+        (self.pending_bytes, self.deletion_bytes) = (bytes, self.deletion_bytes.min(bytes));
     }
 
     fn version(&self, key: &[u8], at: u64) -> u64 {
@@ -167,7 +169,10 @@ impl CommandEngine {
             Command::Set { key, value, condition, expiry } => {
                 Ok(self.set(key, value, condition, expiry, found, at))
             }
-            Command::Delete { key, condition } => Ok(self.delete(key, condition, found)),
+            Command::Delete { key, condition } => {
+                self.limits.check_deletion(&self.state, self.deletion_bytes)?;
+                Ok(self.delete(key, condition, found))
+            }
             Command::Expire { key, at: ends } => Ok(self.expire(key, ends, found, at)),
             Command::Increment { key, by, json } => self.increment(key, by, json, found),
             Command::Append { key, tail } => Ok(self.append(key, tail, found)),
@@ -274,7 +279,9 @@ impl CommandEngine {
                 undo.note_key(&key, Some(existing.clone()));
             }
             self.state.remove(&key, existing);
-            self.push(Change::Delete { key, expired: false });
+            let deletion = Change::Delete { key, expired: false };
+            self.deletion_bytes += deletion.bytes();
+            self.push(deletion);
         }
         CommandOutcome::Written { done, version, previous: found.entry() }
     }

@@ -123,6 +123,17 @@ fn sweep_deletes_expired_keys_in_order_of_expiry() {
 }
 
 #[test]
+fn what_a_commit_has_read_does_not_count_as_a_large_deletion() {
+    let mut engine = engine();
+    engine.limits.disk_free = Some(0);
+    let read = Command::Read(super::super::ReadOp::new(|_| vec![0; 3 << 20]));
+    let commands = vec![read, Command::delete(&b"a"[..])];
+    let (done, _) =
+        engine.apply(StoreWork::Commit(AtomicCommit { commands, ..AtomicCommit::default() }), NOW);
+    assert!(matches!(done, WorkResult::Commit(CommitOutcome::Done { .. })));
+}
+
+#[test]
 fn a_read_operation_sees_earlier_commands_of_its_commit() {
     let mut engine = engine();
     let read = |view: &View| view.value(b"a").map_or_else(Vec::new, |value| value.as_bytes().to_vec());

@@ -80,8 +80,7 @@ impl StoreLimits {
                 let write = DiskWrite { bytes: key.len(), grows: false };
                 return self.check_disk(state, (key, true), write, pending_bytes);
             }
-            Command::Delete { .. } => return self.check_deletion(state, pending_bytes),
-            Command::Clear { .. } | Command::Read(_) | Command::Transact(_) => {
+            Command::Delete { .. } | Command::Clear { .. } | Command::Read(_) | Command::Transact(_) => {
                 return Ok(());
             }
         };
@@ -113,10 +112,10 @@ impl StoreLimits {
 
     /// Checks that the record of many deletions leaves the room of a snapshot. A write stall can
     /// only wait between commits.
-    fn check_deletion(&self, state: &StoreState, pending_bytes: usize) -> Result<(), CommandError> {
-        let Some(free) = self.disk_free.filter(|_| pending_bytes > DELETION_BYTES) else { return Ok(()) };
+    pub(super) fn check_deletion(&self, state: &StoreState, bytes: usize) -> Result<(), CommandError> {
+        let Some(free) = self.disk_free.filter(|_| bytes > DELETION_BYTES) else { return Ok(()) };
         let spare = free.saturating_sub(snapshot::size_of(state) + STALL_BYTES);
-        let fits = ENCODING_FACTOR * pending_bytes as u64 <= spare;
+        let fits = ENCODING_FACTOR * bytes as u64 <= spare;
         if fits { Ok(()) } else { Err(CommandError::DeletionTooLarge) }
     }
 

@@ -28,15 +28,17 @@ impl RaftNode {
         let bytes_max = self.snapshot_threshold();
         let needs_room = self.prepare_early_compaction();
         let is_nearly_full = self.store().disk_space() == DiskSpace::NearlyFull;
-        let is_overlong =
-            self.log.bytes() > bytes_max.saturating_mul(CATCH_UP_FACTOR) || needs_room && is_nearly_full;
+        let is_sending = self.lagging.take_need_for_log();
+        // Writes that can be refused do not end a transfer, or under load none would complete.
+        let is_urgent = needs_room && is_nearly_full && (!is_sending || self.own_credit() == 0);
+        let is_overlong = is_urgent || self.log.bytes() > bytes_max.saturating_mul(CATCH_UP_FACTOR);
         let keep_bytes = if needs_room { 0 } else { bytes_max / 4 };
         let snapshot = self.replica.snapshot_file().map(|file| file.meta.at);
         self.lagging.abort_transfers_before(snapshot.filter(|_| is_nearly_full));
         let surplus = snapshot.and_then(|snapshot| self.log.surplus(snapshot, keep_bytes));
         self.lagging.give_up_below(surplus.filter(|_| is_overlong));
         // Without the entries behind its snapshot, a follower would need the next one, and so on.
-        if self.lagging.take_need_for_log() && !is_overlong {
+        if is_sending && !is_overlong {
             return true;
         }
         if let Some(index) = surplus {

@@ -54,7 +54,7 @@ impl RaftNode {
         self.store().disk_space()
     }
 
-    /// Returns so many bytes of their reports as the followers have that a majority needs.
+    /// Returns the free space or credit of the fullest follower that a majority needs.
     pub(crate) fn room_of_quorum(&self, bytes: fn(&FollowerReport) -> u64) -> Option<u64> {
         let voters = Vec::from_iter(self.server_metrics().membership_config.voter_ids());
         self.free_space.of_quorum(&voters, 2 * self.options.election_timeout.get(), bytes)

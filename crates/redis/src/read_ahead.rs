@@ -16,7 +16,7 @@ const READ_BYTES: usize = 16 * 1024;
 
 impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
     /// Sends the responses. A client that neither reads nor sends is disconnected after its
-    /// timeout, and one that does not read shortly after the port closes.
+    /// timeout. Once the port has closed, the client has only a short time to read.
     pub(super) async fn send(&mut self) -> io::Result<()> {
         if self.batch.answers.bytes.is_empty() {
             return Ok(());
@@ -36,7 +36,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         Ok(())
     }
 
-    /// Returns `false` if the port has closed, and does not wait for the `rest` any longer.
+    /// Writes the `rest` of the responses. Returns `false` if the port closes before that is done.
     async fn write_until_cut(&mut self, rest: &mut &[u8]) -> io::Result<bool> {
         loop {
             let (limit, authenticated) = (self.timeout(), self.session.authenticated);

@@ -43,7 +43,7 @@ impl StoreWriter {
     }
 
     /// At the end of the reserve, waits for a compaction (a write stall). Deletions and expiry are
-    /// never refused, and their records can be larger than what they remove: they would take the
+    /// not refused, and their records can be larger than what they remove: they would take the
     /// room of the snapshot, and then none would ever fit.
     pub(super) fn stall_for_snapshot(&mut self) {
         if self.has_less_spare_than(STALL_BYTES)

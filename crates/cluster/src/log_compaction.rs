@@ -54,7 +54,8 @@ impl RaftNode {
                 && !self.replica.snapshot_fits_again()
         };
         let is_due = self.log.bytes() > bytes_max || needs_room && self.replica.applied().0 > snapshot;
-        if !is_due || waits() {
+        // The leader's snapshot replaces the log too.
+        if !is_due || waits() || self.replica.receiving_bytes().is_some() {
             return true;
         }
         *asked = Some(Instant::now());

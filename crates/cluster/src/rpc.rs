@@ -16,7 +16,7 @@ use crate::handler;
 use crate::network::{Dial, NodeLink, transmission_time};
 use crate::node::RaftNode;
 use crate::tcp::TcpLink;
-use crate::wire::{NodeRequest, NodeResponse};
+use crate::wire::{Appended, NodeRequest, NodeResponse};
 
 /// A call to the program on this node.
 #[derive(Debug)]
@@ -85,23 +85,27 @@ impl RaftNode {
         let program = match request {
             NodeRequest::Call => &self.program,
             NodeRequest::CallLeader => &self.leader_program,
-            NodeRequest::Append { .. } if self.must_refuse_entries(bytes.len()) => {
-                return (
-                    handler::error("its disk is nearly full, and it compacts its log first"),
-                    Vec::new(),
-                );
-            }
-            NodeRequest::Append { .. } => {
-                let _pending = self.free_space.begin_append(bytes.len());
-                let response = self.handle(request, bytes).await;
-                return (response, self.follower_report().encode());
-            }
+            NodeRequest::Append { .. } => return self.answer_append(request, bytes).await,
             request => return (self.handle(request, bytes).await, Vec::new()),
         };
         match program.call(bytes).await {
             Ok(response) => (NodeResponse::Done(true.into()), response),
             Err(text) => (handler::error(text), Vec::new()),
         }
+    }
+
+    async fn answer_append(&self, request: NodeRequest, entries: Bytes) -> (NodeResponse, Vec<u8>) {
+        let bytes = entries.len();
+        if self.must_refuse_entries(bytes) {
+            self.arriving.supersede();
+            return (handler::error("its disk is nearly full, and it compacts its log first"), Vec::new());
+        }
+        let _pending = self.free_space.begin_append(bytes);
+        let response = self.handle(request, entries).await;
+        if bytes > 0 && matches!(response, NodeResponse::Appended(Appended::All)) {
+            self.arriving.supersede();
+        }
+        (response, self.follower_report().encode())
     }
 
     fn follower_report(&self) -> FollowerReport {

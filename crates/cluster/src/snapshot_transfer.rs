@@ -9,7 +9,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use openraft::type_config::alias::SnapshotOf;
 use store::{LogPosition, SnapshotFile, SnapshotMeta, SnapshotWriter, Vote};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Notify};
+use tokio::time::timeout;
 
 use crate::network::{Network, NodeLink};
 use crate::node::RaftNode;
@@ -44,7 +45,7 @@ impl<D> Network<D> {
             let sent = offset + piece.len() as u64;
             let limit = if sent == length { last_limit } else { PIECE_TIMEOUT };
             let request = NodeRequest::Snapshot { vote, meta: meta.clone(), offset, length };
-            offset = match tokio::time::timeout(limit, link.call(request, piece)).await??.0 {
+            offset = match timeout(limit, link.call(request, piece)).await??.0 {
                 NodeResponse::SnapshotInstalled { vote } => return Ok(vote),
                 NodeResponse::SnapshotReceived { offset } => offset,
                 other => return Err(other.into_error()),
@@ -78,11 +79,22 @@ pub(crate) struct ArrivingSnapshot {
     writer: Mutex<Option<(SnapshotMeta, SnapshotWriter)>>,
     /// Whether a piece has arrived since the last look.
     is_active: AtomicBool,
+    /// Whether entries have superseded the snapshot since its last piece.
+    is_superseded: AtomicBool,
+    superseded: Notify,
     /// The log position of the last snapshot whose failure was logged.
     failed: parking_lot::Mutex<Option<LogPosition>>,
 }
 
 impl ArrivingSnapshot {
+    /// Has the partial snapshot deleted. Call it for entries that were appended, or refused for
+    /// lack of room. Not for a conflict: a re-elected leader probes, and then resumes its transfer.
+    pub(crate) fn supersede(&self) {
+        if !self.is_superseded.swap(true, Ordering::Relaxed) {
+            self.superseded.notify_one();
+        }
+    }
+
     /// Logs a failure once for each snapshot: the leader tries again every second.
     pub(crate) fn report(&self, at: LogPosition, error: &io::Error) {
         if self.failed.lock().replace(at) != Some(at) {
@@ -107,6 +119,7 @@ impl RaftNode {
         }
         self.catch_up.raise(meta.at);
         self.arriving.is_active.store(true, Ordering::Relaxed);
+        self.arriving.is_superseded.store(false, Ordering::Relaxed);
         let mut arriving = self.arriving.writer.lock().await;
         let known = arriving.take().filter(|(known, _)| *known == meta);
         let mut writer = match known {
@@ -133,13 +146,18 @@ impl RaftNode {
         }
     }
 
-    /// Deletes what an interrupted transfer has left, once this node has caught up without it: the
-    /// next leader may still have had the log.
+    /// Deletes what an interrupted transfer has left, once this node can catch up without it: the
+    /// next leader may still have the log.
     pub(crate) async fn remove_abandoned_snapshots(self: Arc<Self>) {
         loop {
-            tokio::time::sleep(ABANDONED_AFTER).await;
+            let is_due = timeout(ABANDONED_AFTER, self.arriving.superseded.notified()).await.is_err();
             let mut arriving = self.arriving.writer.lock().await;
-            if self.arriving.is_active.swap(false, Ordering::Relaxed) || self.status().problem().is_some() {
+            let is_abandoned = if is_due {
+                !self.arriving.is_active.swap(false, Ordering::Relaxed) && self.status().problem().is_none()
+            } else {
+                self.arriving.is_superseded.load(Ordering::Relaxed)
+            };
+            if !is_abandoned {
                 continue;
             }
             *arriving = None;

@@ -33,6 +33,7 @@ struct DiskUsage {
     /// What is free beside the running snapshot, or else the next one.
     spare: u64,
     reclaimable: u64,
+    /// Whether a snapshot is being written, or received.
     is_saving: bool,
 }
 
@@ -119,7 +120,7 @@ impl RaftNode {
         Some(DiskUsage {
             spare: self.free_space.own()?.saturating_sub(snapshot),
             reclaimable: self.replica.reclaimable_bytes(&self.log),
-            is_saving: saving.is_some(),
+            is_saving: saving.or(self.replica.receiving_bytes()).is_some(),
         })
     }
 }

@@ -10,6 +10,7 @@ use super::world::World;
 use super::{in_simulated_time, until};
 use crate::network::transmission_time;
 use crate::node::RaftNode;
+use crate::raft_types;
 use crate::wire::NodeRequest;
 
 /// A cluster whose leader writes `bytes` after each `pause`, with that leader and a follower.
@@ -164,6 +165,27 @@ fn a_partial_snapshot_that_is_not_needed_is_deleted() {
         assert_eq!(received(), 4);
         sleep(Duration::from_secs(61)).await;
         assert_eq!(received(), 0);
+        world.stop().await;
+    });
+}
+
+#[test]
+fn a_follower_compacts_its_log_again_once_it_gets_entries_instead_of_the_rest_of_a_snapshot() {
+    in_simulated_time(async {
+        let (world, leader, machine) = missed(200).await;
+        world.power_on(machine).await;
+        world.agree().await;
+        let (follower, meta) = (world.node(machine).unwrap(), leader.replica.snapshot_file().unwrap().meta);
+        let vote = raft_types::vote(&leader.server_metrics().vote);
+        follower.receive_snapshot(vote, meta.clone(), (0, 100), b"half").await.unwrap();
+        let invalid = NodeRequest::Append { vote, previous: None, commit: None, partitioned: false };
+        follower.answer(invalid, "no entries".into()).await;
+        sleep(Duration::from_secs(1)).await;
+        assert_eq!(follower.replica.receiving_bytes(), Some(96));
+        leader.store().run(Command::set(*b"key", Value::bytes(vec![b'x'; 5_000]))).await.unwrap().unwrap();
+        sleep(Duration::from_secs(2)).await;
+        assert!(follower.replica.snapshot_file().unwrap().meta.at > meta.at);
+        assert_eq!(follower.replica.receive_snapshot(meta, 100).unwrap().received(), 0);
         world.stop().await;
     });
 }

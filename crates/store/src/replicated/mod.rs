@@ -6,8 +6,9 @@
 //! every node applies committed entries in order and publishes the result.
 //!
 //! Reading order: `entry`, `format`, `scan`, `segments`, `flusher`, `log` (the log), `manifest`,
-//! `open` (files), `batch`, `proposals`, `apply` (the state machine), `snapshots`, `disk_space`,
-//! `reads`. The consensus is a library behind this interface, in the crate `cluster`.
+//! `open` (files), `batch`, `proposals`, `apply` (the state machine), `snapshots`,
+//! `snapshot_writer`, `disk_space`, `reads`. The consensus is a library behind this interface, in
+//! the crate `cluster`.
 
 mod apply;
 mod batch;
@@ -24,11 +25,12 @@ mod reads;
 mod recover;
 mod scan;
 mod segments;
+mod snapshot_writer;
 mod snapshots;
 
 use std::fmt::Debug;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -49,7 +51,8 @@ pub use reads::PendingReads;
 pub(crate) use reads::ReadGate;
 pub use recover::{Salvage, begin_again};
 pub(crate) use scan::LogContent;
-pub use snapshots::{SnapshotFile, SnapshotMeta, SnapshotWriter};
+pub use snapshot_writer::SnapshotWriter;
+pub use snapshots::{SnapshotFile, SnapshotMeta};
 
 #[cfg(all(test, feature = "testing"))]
 mod tests;
@@ -76,6 +79,8 @@ struct Inner {
     saving: Mutex<Option<u64>>,
     /// Whether the last attempt to write one found too little room to begin.
     snapshot_lacked_room: AtomicBool,
+    /// The bytes that are still to come of the snapshot that is being received.
+    receiving: Mutex<Weak<AtomicU64>>,
     /// The estimated size of the last snapshot, in bytes.
     snapshot_bytes: AtomicU64,
     /// The lock of the data directory.

@@ -178,6 +178,7 @@ impl Replica {
             publisher: Publisher::start(Arc::clone(&shared)),
             measured: Mutex::default(),
             saving: Mutex::default(),
+            receiving: Mutex::default(),
             snapshot_lacked_room: false.into(),
             snapshot_bytes,
             shared,

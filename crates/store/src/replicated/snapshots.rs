@@ -1,5 +1,5 @@
 //! Snapshots of a cluster node: the same files as those of a store by itself. A node that is too
-//! far behind the log gets one from the leader, in pieces, and continues after an interruption.
+//! far behind the log gets one from the leader.
 
 use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::Replica;
 use super::entry::{LogPosition, Members};
 use super::manifest::{ReplicaManifest, SnapshotRecord};
-use crate::disk::{self, AppendFile, Disk};
+use crate::disk::{self, Disk};
 use crate::disk_space::RESERVE;
 use crate::state::View;
 use crate::{events, recovery, snapshot};
@@ -37,18 +37,8 @@ pub struct SnapshotMeta {
 pub struct SnapshotFile {
     /// What it contains.
     pub meta: SnapshotMeta,
-    disk: Arc<dyn Disk>,
-    path: PathBuf,
-}
-
-/// A snapshot that another node sends.
-#[derive(Debug)]
-pub struct SnapshotWriter {
-    meta: SnapshotMeta,
-    disk: Arc<dyn Disk>,
-    path: PathBuf,
-    file: Box<dyn AppendFile>,
-    written: u64,
+    pub(super) disk: Arc<dyn Disk>,
+    pub(super) path: PathBuf,
 }
 
 impl SnapshotFile {
@@ -78,41 +68,6 @@ impl SnapshotFile {
     }
 }
 
-impl SnapshotWriter {
-    /// Returns how many bytes an earlier attempt has received.
-    pub fn received(&self) -> u64 {
-        self.written
-    }
-
-    /// Appends the next bytes.
-    ///
-    /// # Errors
-    /// If the disk is full or fails.
-    pub fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.file.append(bytes)?;
-        self.written += bytes.len() as u64;
-        Ok(())
-    }
-
-    /// Verifies the whole file.
-    ///
-    /// # Errors
-    /// If it is damaged: then it is deleted, and the next attempt begins anew.
-    pub fn finish(mut self) -> io::Result<SnapshotFile> {
-        let Self { meta, disk, path, .. } = &self;
-        let verified = snapshot::read(BufReader::new(disk.open(path)?), |_, _| {}).and_then(|head| {
-            let wrong = || io::Error::new(io::ErrorKind::InvalidData, "it is a different snapshot");
-            if head.revision == meta.revision { Ok(()) } else { Err(wrong()) }
-        });
-        if let Err(error) = verified {
-            disk.remove(path)?;
-            return Err(error);
-        }
-        self.file.sync()?;
-        Ok(SnapshotFile { meta: self.meta, disk: self.disk, path: self.path })
-    }
-}
-
 /// A version of the store that is about to be written as a snapshot.
 #[derive(Debug)]
 pub struct SnapshotTask {
@@ -132,10 +87,10 @@ impl SnapshotTask {
         let began = Instant::now();
         shared.saving();
         let size = snapshot::size_of(&view.clone().into_state());
+        *replica.0.saving.lock() = Some(size);
         let room = replica.check_room_for_snapshot(size);
         replica.0.snapshot_lacked_room.store(room.is_err(), Ordering::Relaxed);
         let written = room.and_then(|()| {
-            *replica.0.saving.lock() = Some(size);
             let bytes = snapshot::write(&*shared.disk, directory, &view)?;
             let file = shared.disk.open(&snapshot::path(directory, record.revision))?;
             snapshot::read(BufReader::new(file), |_, _| {})?;
@@ -179,7 +134,8 @@ impl Replica {
     }
 
     fn check_room_for_snapshot(&self, bytes: u64) -> io::Result<()> {
-        disk::check_room(&*self.0.shared.disk, &self.0.options.data_dir, bytes + margin_for(bytes))
+        let needed = self.receiving_bytes().unwrap_or(0).saturating_add(bytes + margin_for(bytes));
+        disk::check_room(&*self.0.shared.disk, &self.0.options.data_dir, needed)
     }
 
     /// Returns the last snapshot.
@@ -188,38 +144,6 @@ impl Replica {
         let record = manifest.snapshot.as_ref()?;
         let path = snapshot::path(&self.0.options.data_dir, record.revision);
         Some(SnapshotFile { meta: record.meta(manifest.epoch), disk: Arc::clone(&self.0.shared.disk), path })
-    }
-
-    /// Prepares to receive a snapshot of another node, or to continue one that was interrupted.
-    /// `length` is that of the whole file, in bytes.
-    ///
-    /// # Errors
-    /// If the disk fails, or has no room for the rest; without room, the partial file is deleted.
-    pub fn receive_snapshot(&self, meta: SnapshotMeta, length: u64) -> io::Result<SnapshotWriter> {
-        let (disk, directory) = (Arc::clone(&self.0.shared.disk), &self.0.options.data_dir);
-        let LogPosition { term, index } = meta.at;
-        let path = directory.join(format!("dump-{:020}-{term}-{index}.part", meta.revision));
-        for other in disk.list(directory)?.iter().filter(|other| is_part(other) && **other != path) {
-            disk.remove(other)?;
-        }
-        let file = disk.append(&path)?;
-        let written = file.length()?;
-        let needed = length.saturating_sub(written) + margin_for(length) + self.saving_bytes().unwrap_or(0);
-        if let Err(error) = disk::check_room(&*disk, directory, needed) {
-            drop(file);
-            return disk.remove(&path).and(Err(error));
-        }
-        Ok(SnapshotWriter { meta, disk, path, file, written })
-    }
-
-    /// Deletes what has arrived of snapshots whose transfer was interrupted.
-    ///
-    /// # Errors
-    /// If the disk fails.
-    pub fn remove_partial_snapshots(&self) -> io::Result<()> {
-        let disk = &self.0.shared.disk;
-        let files = disk.list(&self.0.options.data_dir)?;
-        files.iter().filter(|path| is_part(path)).try_for_each(|path| disk.remove(path))
     }
 
     /// Replaces the whole state by a snapshot of another node. Requests in progress may be part of
@@ -283,12 +207,6 @@ fn remove_unless_named(disk: &dyn Disk, directory: &Path, revision: u64) {
 
 /// The bytes that a snapshot must leave free, for the manifest and for the log, until writes stall.
 /// A small one is over soon, and may be the only way to make room.
-fn margin_for(snapshot_bytes: u64) -> u64 {
+pub(super) fn margin_for(snapshot_bytes: u64) -> u64 {
     snapshot_bytes.clamp(64 << 10, RESERVE / 16)
-}
-
-fn is_part(path: &Path) -> bool {
-    let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-    // Other programs may use the directory too.
-    name.starts_with("dump-") && name.ends_with(".part")
 }

@@ -33,6 +33,7 @@ struct Inner {
     powered: bool,
     locked: Vec<PathBuf>,
     capacity: Option<usize>,
+    reports_free_bytes: bool,
     syncs_fail: bool,
     syncs_lie: bool,
     /// From which operation on the disk fails, and whether permanently.
@@ -70,6 +71,7 @@ impl MemoryDisk {
             powered: true,
             locked: Vec::new(),
             capacity: None,
+            reports_free_bytes: false,
             syncs_fail: false,
             syncs_lie: false,
             fails: None,
@@ -90,6 +92,11 @@ impl MemoryDisk {
     /// Sets the capacity of the disk in bytes; `None` is no limit.
     pub fn set_capacity(&self, bytes: Option<usize>) {
         self.0.lock().capacity = bytes;
+    }
+
+    /// Makes the disk report what is free of its capacity. Otherwise it fills up without warning.
+    pub fn report_free_bytes(&self) {
+        self.0.lock().reports_free_bytes = true;
     }
 
     /// Returns the total size of all files.
@@ -212,6 +219,11 @@ impl Inner {
 impl Disk for MemoryDisk {
     fn create_dir(&self, _: &Path) -> io::Result<()> {
         self.0.lock().alive()
+    }
+
+    fn free_bytes(&self, _: &Path) -> Option<u64> {
+        let inner = self.0.lock();
+        Some(inner.capacity.filter(|_| inner.reports_free_bytes)?.saturating_sub(inner.used()) as u64)
     }
 
     fn list(&self, path: &Path) -> io::Result<Vec<PathBuf>> {

@@ -15,6 +15,7 @@ jobs.everyone = true
 services.everyone = true
 universes.everyone = true
 limits.policies.api.capacity = 0
+limits.policies.address.capacity = 0
 [topics.namespaces]
 ledger = { subscribe = "everyone", publish = "everyone", durable = true, history_size = 10000, history_age = "1h" }
 chat = { subscribe = "everyone", publish = "everyone", presence = true, join_leave = true, presence_grace = "3s", history_size = 1000 }

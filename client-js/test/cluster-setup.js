@@ -2,6 +2,7 @@
 import { afterEach } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { Counter } from './cluster-counter.js';
 import { CONFIG, Load } from './cluster-load.js';
 import { until } from './helper.js';
 import { Machines } from './machines.js';
@@ -27,6 +28,13 @@ export async function startLoad(sessions, urlsOf) {
   await load.start(sessions);
   await load.settled();
   return load;
+}
+
+export async function startCounter(machines) {
+  const counter = new Counter(machines);
+  cleanups.push(() => counter.close());
+  await counter.start();
+  return counter;
 }
 
 /** The addresses of all nodes, beginning with another one for each client. */

@@ -13,7 +13,7 @@ import { chromium } from 'playwright-core';
 import { Starling } from '../src/node.js';
 import { chromiumPath } from './chromium.js';
 import { Load } from './cluster-load.js';
-import { cleanups, poll, spread, startLoad, startMachines } from './cluster-setup.js';
+import { cleanups, poll, spread, startCounter, startLoad, startMachines } from './cluster-setup.js';
 import { startServer, until } from './helper.js';
 import { skip } from './machines.js';
 import { chance } from './seeds.js';
@@ -101,6 +101,7 @@ for (const count of [3, 5]) {
     const machines = await startMachines(count);
     const load = await startLoad(SESSIONS, spread(machines));
     load.loops.push(...machines.numbers.map((node) => load.readLocally(machines.readAddress(node))));
+    const counter = await startCounter(machines);
     const end = performance.now() + SECONDS * 1_000;
     for (let round = 0; round < FIRST_FAULTS.length || performance.now() < end; round += 1) {
       const leader = await machines.whole();
@@ -110,6 +111,7 @@ for (const count of [3, 5]) {
       load.vanish();
       await Promise.all(lasting);
       await load.settled();
+      await counter.allAnswered();
       console.log(`# ${new Date().toISOString()} ${JSON.stringify(load.lap())}`);
     }
     await load.finish();

@@ -13,6 +13,8 @@ const ID = process.pid % 10_000;
 const NET = `10.78.${ID % 250}`;
 const ip = (words) => execFileSync('ip', words.split(' '), { stdio: 'pipe' });
 
+export const REDIS_PASSWORD = 'the password of the tests';
+
 /** Why there can be no machines here, or false. */
 export const skip = (() => {
   try {
@@ -30,9 +32,11 @@ export const skipFirewall = skip || (spawnSync('nft', ['--version']).status !== 
 export class Machines {
   /**
    * @param {number} count @param {string} config the text of the configuration file
-   * @param {object} [options] `named`: nodes tell clients their URLs; `dns`: they know each other by host names
+   * @param {object} [options] `named`: nodes tell clients their URLs; `dns`: they know each other by host names;
+   *   `envOf`: returns more variables for a node
    */
-  constructor(count, config, { named = false, dns = false } = {}) {
+  constructor(count, config, { named = false, dns = false, envOf = () => ({}) } = {}) {
+    this.envOf = envOf;
     this.named = named;
     this.domain = dns ? '.test' : '';
     this.numbers = Array.from({ length: count }, (_, at) => at + 1);
@@ -69,6 +73,11 @@ export class Machines {
     return `${NET}.${node}:8090`;
   }
 
+  /** Host and port for Redis clients. */
+  redisAddress(node) {
+    return `${NET}.${node}:6379`;
+  }
+
   powerOn(node) {
     const file = (name) => join(this.home, name);
     const peers = this.numbers.map((other) => `node-${other}:${NET}.${other}${this.domain}:7001`).join();
@@ -77,6 +86,9 @@ export class Machines {
     const env = {
       ...process.env,
       ...this.hardware.get(node).env,
+      ...this.envOf(node),
+      HELIOS__ATLAS__LISTEN: this.redisAddress(node),
+      HELIOS__ATLAS__PASSWORD: REDIS_PASSWORD,
       HELIOS__TELEMETRY__LISTEN: `${NET}.${node}:9100`,
       HELIOS__CLUSTER__READ_LISTEN: this.readAddress(node),
       HELIOS__CLUSTER__CLIENT_URL: this.named ? `ws://${this.address(node)}/ws` : '',

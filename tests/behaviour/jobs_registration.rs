@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::accounts::{admin, logged_in, peer_of, server_with, text};
 use crate::cluster_cli::Running;
-use crate::jobs::{ask, enqueue, held, job, lease, lost, refused, workers};
+use crate::jobs::{ask, enqueue, held, job, lease, lost, refused, with, workers};
 use crate::wait::{PATIENCE, found, slow_disk};
 
 /// Sends all requests before the store handles the first. Returns the answers of those that
@@ -78,6 +78,19 @@ async fn a_lease_that_a_resumed_worker_does_not_name_is_no_attempt() {
     lease(&mut before).await;
     ask(&mut after, "jobs:work", json!({ "worker": "w", "concurrency": 1, "resumed": true })).await;
     assert_eq!(lease(&mut after).await["attempts"], 1);
+}
+
+#[tokio::test]
+async fn a_registration_does_not_shorten_an_extended_lease() {
+    let server = TestServer::start();
+    let mut peer = server.peer().await;
+    let id = enqueue(&mut peer, "a", json!({})).await;
+    ask(&mut peer, "jobs:work", json!({ "worker": "w", "concurrency": 1 })).await;
+    let held = held(&lease(&mut peer).await);
+    let extended = ask(&mut peer, "jobs:extend", with(held.clone(), json!({ "seconds": 3_000 }))).await;
+    ask(&mut peer, "jobs:work", json!({ "worker": "w", "concurrency": 1, "held": [held] })).await;
+    let until = |answer: &Value| answer["leaseUntil"].as_u64().unwrap();
+    assert!(until(&job(&mut peer, &id).await) >= until(&extended));
 }
 
 #[tokio::test]

@@ -144,6 +144,13 @@ impl JobStep<'_> {
         Ok(self.set_lease_end(job, until))
     }
 
+    /// Renews a lease for the visibility timeout, unless more than that is left of it.
+    pub(super) fn resume(&mut self, id: JobId, token: LeaseToken) -> Result<u64, QueueError> {
+        let job = self.job(id)?;
+        let left = job.lease_until.unwrap_or(0).saturating_sub(self.now_ms).div_ceil(1_000);
+        self.extend(id, token, Some(left.max(job.visibility_timeout)))
+    }
+
     /// Moves the end of a lease, at most to the timeout of its job. Returns the new end.
     pub(super) fn set_lease_end(&mut self, mut job: Job, until: u64) -> u64 {
         let until = until.min(job.deadline().unwrap_or(u64::MAX));

@@ -123,8 +123,7 @@ impl JobQueue {
             // A registration always comes after the acknowledgements that wait for the store.
             return self.transact(|_| Ok(Vec::new())).await;
         }
-        let lost =
-            self.transact_for(held, |step, (id, token)| step.extend(id, token, None).err().map(|_| id));
+        let lost = self.transact_for(held, |step, (id, token)| step.resume(id, token).err().map(|_| id));
         Ok(lost.await?.into_iter().flatten().collect())
     }
 

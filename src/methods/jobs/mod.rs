@@ -93,7 +93,7 @@ pub(super) fn add(to: &mut RegistryBuilder, deps: &JobDeps) {
         queries::stats,
     );
     let text = "Cancels a job that has not finished.";
-    jobs.method(api::JOBS_CANCEL, CANCEL, about(text).or_own(OWN), manage::cancel);
+    jobs.method(api::JOBS_CANCEL, CANCEL, about(text).idempotent().or_own(OWN), manage::cancel);
     let text = "Retries a failed or cancelled job.";
     jobs.method(api::JOBS_RETRY, CANCEL, about(text).or_own(OWN), manage::retry);
     jobs.method(

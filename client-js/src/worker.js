@@ -157,8 +157,10 @@ export class Worker {
     /** @type {any} */ (timer).unref?.();
     /** @type {object[]} */
     const effects = [];
-    const note = async (/** @type {string} */ method, /** @type {object} */ more) => {
-      if (!entry.aborted) await request(method, more).catch((error) => isTemporary(error) || Promise.reject(error));
+    /** What a crash has interrupted is sent again: better a line twice than not at all. @type {(method: string, more: object) => Promise<void>} */
+    const note = async (method, more) => {
+      if (entry.aborted) return;
+      await request(method, more).catch((error) => (error.code === 'REQUEST_INTERRUPTED' ? note(method, more) : isTemporary(error) || Promise.reject(error)));
     };
     /** @type {Work['progress']} */
     const progress = (percent, message, data) => note('jobs:progress', { progress: percent, message, data });

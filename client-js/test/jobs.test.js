@@ -398,6 +398,7 @@ test('a job does not fail because a crash interrupts its log or its acknowledgem
   await new Worker(client, { [type]: (_, { log }) => log('a line').then(() => 7) }).ready;
   const job = await client.jobs.enqueue(type, null, { maxAttempts: 1 });
   assert.deepEqual([await job.result(), interrupted.size], [7, 0]);
+  assert.deepEqual((await job.load()).log.map(({ text }) => text), ['a line']);
   // Nor does a hopeless one run again after its lease.
   const hopeless = fresh();
   interrupted.add('jobs:nack');

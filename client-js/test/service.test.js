@@ -10,7 +10,7 @@ import { startServer, until } from './helper.js';
 import { memory } from './tabs.js';
 
 let server;
-const { open, connected, wired } = clients(() => server);
+const { open, connected, wired, crashing } = clients(() => server);
 before(async () => {
   server = await startServer();
 });
@@ -184,6 +184,25 @@ test('a provider that stops without a connection gets no more calls', async () =
   // Answered after what was sent before.
   await client.request('system:ping');
   assert.equal(await caller.request('leaving:work'), 'from the other');
+});
+
+test('a method that is withdrawn during a restart is not kept for the return of its provider', async (t) => {
+  const { client, line, crash } = await crashing(t);
+  const [withdrawn, kept] = ['gone:one', 'away:one'].map((name) => serve(client, name, () => 1));
+  await Promise.all([withdrawn.ready, kept.ready]);
+  // An answered write takes their descriptions to the disk.
+  await client.request('kv:set', { key: 'flushed', value: 1 });
+  line.lead(1);
+  line.cut();
+  await until('it is noticed', () => client.state !== 'connected');
+  await withdrawn.stop();
+  const url = await crash();
+  const caller = await connected({}, url);
+  const names = async () => (await caller.request('system:methods', {})).methods.map(({ name }) => name);
+  assert.ok((await names()).includes('gone:one'), 'another provider may still return');
+  await assert.rejects(caller.request('gone:one'), ({ code }) => ['METHOD_BUSY', 'METHOD_NOT_FOUND'].includes(code));
+  await until('it is removed', async () => !(await names()).includes('gone:one'));
+  assert.equal(await caller.request('away:one'), 1);
 });
 
 test('namespaces of the server and more than a hundred methods are refused', async () => {

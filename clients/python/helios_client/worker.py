@@ -50,7 +50,10 @@ class Job:
         try:
             await self._client.call(method, self._lease | payload)
         except HeliosError as error:
-            if error.code not in TEMPORARY:
+            if error.code == "REQUEST_INTERRUPTED":
+                # Better a line twice than not at all.
+                await self._note(method, payload)
+            elif error.code not in TEMPORARY:
                 raise
 
 

@@ -169,6 +169,8 @@ class ClientTest(unittest.IsolatedAsyncioTestCase):
 
         await until("the job is done", done)
         self.assertFalse(interrupted)
+        log = (await client.request("jobs:get", {"id": job["id"]}))["log"]
+        self.assertEqual([line["text"] for line in log], ["a line"])
 
     async def test_an_interrupted_failure_is_reported_again(self) -> None:
         client = await self.client()

@@ -40,6 +40,8 @@ struct Directory {
 struct State {
     services: BTreeMap<String, Arc<Service>>,
     pages: HashMap<StarlingId, Page>,
+    /// Restored methods that were withdrawn, for as long as their other providers may return.
+    withdrawn: Option<BTreeSet<String>>,
 }
 
 /// What a page provides. After a reload, its session belongs to a new one, which provides anew.
@@ -96,17 +98,25 @@ impl ServiceDirectory {
                 Err(_) => self.0.catalog.set(&method.name, None),
             }
         }
+        self.0.state.lock().withdrawn = Some(BTreeSet::new());
         let directory = self.clone();
         actix_rt::spawn(async move {
-            tokio::time::sleep(RETURN.max(disconnection_ttl)).await;
-            let mut state = directory.0.state.lock();
-            for name in Vec::from_iter(state.services.keys().cloned()) {
-                if directory.claim_restored(&mut state, &name) {
-                    directory.0.methods.remove(&name);
-                    directory.forget(&mut state, &name);
-                }
-            }
+            tokio::time::sleep(RETURN).await;
+            directory.remove_restored(|state| state.withdrawn.take().unwrap_or_default());
+            tokio::time::sleep(disconnection_ttl.saturating_sub(RETURN)).await;
+            directory.remove_restored(|state| state.services.keys().cloned().collect());
         });
+    }
+
+    /// Removes those of the chosen methods that are restored, and without a provider so far.
+    fn remove_restored(&self, choose: impl FnOnce(&mut State) -> BTreeSet<String>) {
+        let mut state = self.0.state.lock();
+        for name in choose(&mut state) {
+            if self.claim_restored(&mut state, &name) {
+                self.0.methods.remove(&name);
+                self.forget(&mut state, &name);
+            }
+        }
     }
 
     /// Whether a method is restored and without a provider so far. One whose name the program has
@@ -226,8 +236,21 @@ impl ServiceDirectory {
 
     /// Removes a provider of a method, and the method with the last one. Returns whether it was
     /// one.
-    pub(super) fn withdraw(&self, name: &str, session: StarlingId) -> bool {
-        self.remove(&mut self.0.state.lock(), name, session)
+    pub(super) fn withdraw(&self, name: &str, starling: &Starling) -> bool {
+        if self.0.everyone || starling.principal().has_permission(&permission_for(name)) {
+            self.withdraw_restored(name);
+        }
+        self.remove(&mut self.0.state.lock(), name, starling.id())
+    }
+
+    /// Removes a restored method, but not before [`RETURN`] has passed since the start: its former
+    /// providers are unknown, and another one may come back.
+    fn withdraw_restored(&self, name: &str) {
+        self.remove_restored(|state| {
+            let mut names = BTreeSet::from_iter(state.services.contains_key(name).then(|| name.to_owned()));
+            state.withdrawn.iter_mut().for_each(|later| later.append(&mut names));
+            names
+        });
     }
 
     fn remove(&self, state: &mut State, name: &str, session: StarlingId) -> bool {

@@ -71,8 +71,8 @@ pub(super) fn add(
     let mine = directory.clone();
     let options = about(text).with_session().with_schema_of::<ServicesWithdrawParams>();
     to.handle(api::SERVICES_WITHDRAW, options, move |ctx: Context, params: ServicesWithdrawParams| {
-        let session = ctx.starling().id();
-        let withdrawn = params.methods.iter().filter(|name| mine.withdraw(name, session)).count() as u64;
+        let withdrawn =
+            params.methods.iter().filter(|name| mine.withdraw(name, ctx.starling())).count() as u64;
         async move { Ok::<_, MethodError>(MethodsWithdrawn { withdrawn }) }
     });
     let options = MethodOptions {

@@ -33,9 +33,9 @@ export class Registration {
     this.ready = new Promise((resolve, reject) => (this.settle = (outcome) => outcome.then(() => resolve(), reject)));
     this.ready.catch(() => {});
     let replayed = 0;
+    // Before the session repeats its pending requests: this one is outdated, and would run beside the next.
+    this.offHello = client.events.on('hello', (hello) => (hello?.recovery?.restarted || hello?.recovery?.recovered === false) && this.controller.abort());
     this.off = [
-      // Before the session repeats its pending requests: this one is outdated, and would run beside the next.
-      client.events.on('hello', (hello) => (hello?.recovery?.restarted || hello?.recovery?.recovered === false) && this.controller.abort()),
       client.events.on('recovered', ({ same, restarted, recovered, replayed: count }) => {
         if (!same || restarted || !recovered) this.current = null;
         this.previous = same && !restarted;
@@ -87,5 +87,7 @@ export class Registration {
     this.settle(this.current ?? Promise.reject(new CancelledError('Stopped before it was registered')));
     clearTimeout(this.timer);
     for (const off of this.off) off();
+    // If it were repeated, it would take the place of one that is still wanted.
+    Promise.allSettled([this.current]).then(this.offHello);
   }
 }

@@ -14,7 +14,7 @@ import { seeds } from './seeds.js';
 import { memory } from './tabs.js';
 
 let server;
-const { connected, wired } = clients(() => server);
+const { connected, wired, crashing } = clients(() => server);
 before(async () => {
   server = await startServer();
 });
@@ -127,6 +127,20 @@ test('a watch goes on after a crash of the server, with what has changed meanwhi
   await line.close();
   await mine.stop();
   rmSync(dir, { recursive: true, force: true });
+});
+
+test('watches that have ended are not registered with the next server, where they would count against its limit', async (t) => {
+  const { client, line, crash } = await crashing(t, {}, { env: { HELIOS__KV__WATCHES_MAX: '2' } });
+  const kv = new KeyValue(client);
+  const watch = kv.watch('kept');
+  await watch.ready;
+  line.freeze();
+  for (const key of ['a', 'b', 'c']) kv.watchKey(key).end();
+  const url = await crash();
+  line.cut();
+  await new KeyValue(await connected({}, url)).set('kept', 1);
+  await until('the watch has the key, or has ended', () => watch.entries.size || watch.ended);
+  assert.equal(watch.error ?? null, null);
 });
 
 test('one key is followed by itself', async () => {

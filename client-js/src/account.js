@@ -22,7 +22,7 @@ export class Account {
     this.client = client;
     this.storage = client.options.storage;
     this.key = `helios:account:${client.connection.url}`;
-    /** @type {Login | null} */
+    /** @type {Login | null} @private */
     this.login_ = this.load();
     /** @type {Promise<boolean> | null} @private */
     this.refreshing = null;
@@ -32,6 +32,8 @@ export class Account {
     this.identity = {};
     /** The latest logout; `pending` resolves with its end. @type {{ pending?: Promise<unknown> | null }} @private */
     this.lastLogout = {};
+    /** The access token of a logout that has not succeeded: a retry needs it. @type {string | null} @private */
+    this.unrevoked = null;
     /** @type {any} @private */
     this.channel = null;
     /** Refresh tokens that this tab has used. @type {Set<string>} @private */
@@ -80,12 +82,15 @@ export class Account {
    */
   async use({ accessToken, refreshToken, expiresIn }) {
     return this.requestLogin('auth:authenticate', { accessToken }, (user) => {
-      const seconds = expiresIn ?? Math.max(0, ((user.expiresAt ?? Date.now()) - Date.now()) / 1000);
+      const seconds = expiresIn ?? Math.max(0, ((user.expiresAt ?? 0) - Date.now()) / 1000);
       return { ...user, accessToken, refreshToken: refreshToken ?? null, expiresIn: seconds };
     });
   }
 
-  /** Logs out: revokes the tokens and detaches the session from the account. Rejects if the server may not have done so. */
+  /**
+   * Logs out: revokes the tokens and detaches the session from the account. Rejects if the server may not have done so.
+   * Call it again then, before the page is reloaded or the access token expires.
+   */
   async logout() {
     await this.endLogin('auth:logout');
   }
@@ -251,8 +256,15 @@ export class Account {
    */
   async endLogin(method) {
     const { connection, session } = this.client;
-    const response = this.client.request(method, {});
-    const sessionId = session?.id;
+    const accessToken = (this.unrevoked ??= this.accessToken);
+    /** The session in which the logout was sent. @type {string | null | undefined} */
+    let sessionId = '';
+    const send = () => {
+      sessionId = session?.id;
+      return this.client.request(method, {});
+    };
+    // In a retry, the session is anonymous.
+    const response = accessToken && !this.login_ ? this.client.request('auth:authenticate', { accessToken }).then(send) : send();
     // If the page is reloaded before the server knows, it must not resume the session of the account.
     session?.storage?.removeItem(session.key);
     /** @type {{ pending: any }} */
@@ -263,13 +275,14 @@ export class Account {
       await response;
     } catch (/** @type {any} */ error) {
       // The server has already ended the login. In a new session, that answer says nothing about it.
-      if (error.code !== 'UNAUTHENTICATED' || sessionId !== session?.id) {
+      if (error.details?.reason !== 'revoked' && (error.code !== 'UNAUTHENTICATED' || sessionId !== session?.id)) {
         // On the server, the session still belongs to the account: the next connection starts a new one.
         session?.forget();
         if (connection.socket) connection.drop();
         throw error;
       }
     }
+    this.unrevoked = null;
     await this.refreshSession();
     // A refusal has not ended the other logins.
     if (method === 'auth:logoutAll') await response;
@@ -437,6 +450,7 @@ export class Account {
   /** @param {any} response @private */
   setLogin({ accessToken, refreshToken, expiresIn, userId, username }) {
     this.identity = {};
+    this.unrevoked = null;
     const previousId = this.login_?.userId;
     const times = { expiresAt: Date.now() + expiresIn * 1000, ...refreshTimes(expiresIn, this.client.options.random) };
     this.login_ = { accessToken, refreshToken, ...times, userId, username };
@@ -475,8 +489,7 @@ export class Account {
       // After a lost connection the next one retries; otherwise retry shortly.
       if (client.state === 'connected') this.timer = setTimeout(() => this.scheduleRefresh(), EXPIRY_MARGIN_MS);
     };
-    const ask = () => void renew().catch(failed);
-    this.timer = setTimeout(ask, Math.max(0, msUntilRefresh(login)));
+    this.timer = setTimeout(() => renew().catch(failed), Math.max(0, msUntilRefresh(login)));
   }
 
   /** @returns {Login | null} */

@@ -316,6 +316,7 @@ export class Starling {
     return this.session?.handshake(protocols) ?? { url: this.connection.address, protocols };
   }
 
+  /** @internal */
   opened() {
     if (this.controller.signal.aborted) this.controller = new AbortController();
     this.receivedAt = performance.now();

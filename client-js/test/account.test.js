@@ -276,11 +276,12 @@ test('a logout that reaches only a new session rejects: it has revoked nothing',
   }
 });
 
-test('whoever logs out without a network is logged out, and hears that the server does not know', async () => {
+test('whoever logs out without a network is logged out, hears that the server does not know, and can try again', async (t) => {
   const line = await cable(server.port);
   const storage = memory();
   const { client } = await somebody({ storage, timeout: 2_000 }, { ...server, url: line.url });
-  const { id } = client.session;
+  t.after(() => (client.disconnect(), line.close()));
+  const [{ id }, { accessToken }] = [client.session, client.account];
   // Nobody listens there.
   line.lead(1);
   line.cut();
@@ -291,8 +292,22 @@ test('whoever logs out without a network is logged out, and hears that the serve
   await until('there is a network again', () => client.state === 'connected');
   assert.notEqual(client.session.id, id);
   await assert.rejects(client.account.me(), { code: 'UNAUTHENTICATED' });
-  client.disconnect();
-  await line.close();
+  const logOut = async () => {
+    await client.account.logout();
+    assert.equal((await fetch(`${server.http}/api/v1/auth/me`, { headers: { authorization: `Bearer ${accessToken}` } })).status, 401);
+  };
+  // Two at once may fail, but neither succeeds before the token is revoked.
+  await Promise.all([logOut(), logOut()].map((done) => done.catch((error) => assert.notEqual(error.code, 'ERR_ASSERTION'))));
+  await logOut();
+  await assert.rejects(client.account.me(), { code: 'UNAUTHENTICATED' });
+});
+
+test('a second logout succeeds if the first one has only lost its answer', async (t) => {
+  const { client } = await somebody();
+  t.after(() => client.disconnect());
+  t.mock.method(client, 'request').mock.mockImplementationOnce((...call) => Starling.prototype.request.apply(client, call).then(() => Promise.reject(new Error('lost'))));
+  await assert.rejects(client.account.logout(), /lost/);
+  await client.account.logout();
 });
 
 test('after the signing keys are revoked, a user has a new session with its login and its subscriptions', async () => {

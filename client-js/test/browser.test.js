@@ -95,13 +95,13 @@ test('a copied tab refreshes with the other, and neither is logged out', options
   const kept = await first.evaluate(() => JSON.stringify({ ...sessionStorage }));
   await copy.evaluate((kept) => Object.entries(JSON.parse(kept)).filter(([key]) => key.includes(':account:')).forEach(([key, value]) => sessionStorage.setItem(key, value)), kept);
   assert.equal(await log('copy')(copy), 'tab-user');
-  const token = (target) => target.evaluate(() => window.account.login_?.refreshToken);
+  const token = (target) => target.evaluate(() => window.account.accessToken);
   for (let round = 0; round < 3; round += 1) {
     const before = await token(first);
     const refresh = (target) => target.evaluate(() => window.account.refresh().catch((error) => error.message));
     await Promise.all([refresh(first), refresh(copy)]);
-    await copy.waitForFunction((before) => window.account.login_ && window.account.login_.refreshToken !== before, before);
-    await first.waitForFunction((before) => window.account.login_ && window.account.login_.refreshToken !== before, before);
+    await copy.waitForFunction((before) => ![null, before].includes(window.account.accessToken), before);
+    await first.waitForFunction((before) => ![null, before].includes(window.account.accessToken), before);
     assert.equal(await token(first), await token(copy));
   }
   for (const target of [first, copy]) assert.equal(await target.evaluate(async () => (await window.account.me()).username), 'tab-user');

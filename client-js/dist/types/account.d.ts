@@ -8,8 +8,8 @@ export class Account {
     client: import("./starling.js").Starling<any, any>;
     storage: Pick<Storage, "getItem" | "removeItem" | "setItem"> | null;
     key: string;
-    /** @type {Login | null} */
-    login_: Login | null;
+    /** @type {Login | null} @private */
+    private login_;
     /** @type {Promise<boolean> | null} @private */
     private refreshing;
     /** @type {any} */
@@ -18,6 +18,8 @@ export class Account {
     identity: object | null;
     /** The latest logout; `pending` resolves with its end. @type {{ pending?: Promise<unknown> | null }} @private */
     private lastLogout;
+    /** The access token of a logout that has not succeeded: a retry needs it. @type {string | null} @private */
+    private unrevoked;
     /** @type {any} @private */
     private channel;
     /** Refresh tokens that this tab has used. @type {Set<string>} @private */
@@ -60,7 +62,10 @@ export class Account {
         refreshToken?: string;
         expiresIn?: number;
     }): Promise<User>;
-    /** Logs out: revokes the tokens and detaches the session from the account. Rejects if the server may not have done so. */
+    /**
+     * Logs out: revokes the tokens and detaches the session from the account. Rejects if the server may not have done so.
+     * Call it again then, before the page is reloaded or the access token expires.
+     */
     logout(): Promise<void>;
     /** Logs out everywhere. Rejects with `UNAUTHENTICATED` if this login has ended before: the others go on. */
     logoutAll(): Promise<void>;

@@ -25,6 +25,7 @@ export class Registration {
     settle: (outcome: Promise<any>) => void;
     /** Settles with the first attempt, or when it is stopped before that. @type {Promise<void>} */
     ready: Promise<void>;
+    offHello: () => void;
     off: (() => void)[];
     run(): void;
     /** Registers again, after the server has ended the registration. */

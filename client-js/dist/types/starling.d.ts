@@ -183,6 +183,7 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
         url: string;
         protocols: string[];
     };
+    /** @internal */
     opened(): void;
     ready(): any;
     /** @param {any} socket */

@@ -51,6 +51,9 @@ class Account:
         self._login: Login | None = None
         self._renewing: asyncio.Task[None] | None = None
         self._logouts = 0
+        self.unrevoked: str | None = None
+        """The access token of a logout that has not succeeded: a retry needs it."""
+        self.logging_out = asyncio.Lock()
 
     @property
     def user(self) -> dict[str, Any] | None:
@@ -65,7 +68,7 @@ class Account:
     def accept(self, answer: dict[str, Any]) -> None:
         now, seconds = time.monotonic(), answer["expiresIn"]
         user = {name: answer[name] for name in ("userId", "username", "roles") if name in answer}
-        tokens = answer["accessToken"], answer.get("refreshToken")
+        tokens, self.unrevoked = (answer["accessToken"], answer.get("refreshToken")), None
         self._login = Login(*tokens, now + seconds, now + seconds * 0.8, user or (self.user or {}))
 
     def accept_unless_logged_out(self) -> Callable[[dict[str, Any]], None]:
@@ -76,6 +79,7 @@ class Account:
     def log_out(self) -> None:
         """Forgets the login, and those whose answers are still to come."""
         self._logouts += 1
+        self.unrevoked = self.access_token or self.unrevoked
         self.forget()
 
     def forget(self) -> None:

@@ -374,20 +374,35 @@ class Starling:
         credentials = {"username": username, "password": password}
         # The tokens are kept at once: if the connection is lost right after the answer, only they resume the session.
         accept = self.account.accept_unless_logged_out()
+        async with self.account.logging_out:
+            pass  # An earlier logout must not end this login.
         await self.call("auth:login", credentials, self._timeout, idempotent=False, on_response=accept)
         await self._replace_token()
         return self.account.user or {}
 
     async def logout(self) -> None:
-        """Revokes the tokens of the login. If that fails it raises, and the client goes on in a new session."""
+        """Revokes the tokens of the login. If that fails it raises, and the client goes on in a new session.
+
+        Call it again then, before the access token expires.
+        """
+        is_retry = not self.account.access_token
         self.account.log_out()
+        async with self.account.logging_out:
+            await self._revoke(self.account.unrevoked if is_retry else None)
+            self.account.unrevoked = None
+
+    async def _revoke(self, token: str | None) -> None:
+        """Ends the login of an access token, or else that of the session."""
         session = self._session.id
         try:
+            if token:
+                await self.request("auth:authenticate", {"accessToken": token})
             await self.request("auth:logout", {})
         except BaseException as error:
             # The server has ended the login already. In a new session, that answer says nothing about it.
-            if isinstance(error, RequestError) and error.code == "UNAUTHENTICATED" and self._session.id == session:
-                return
+            if isinstance(error, RequestError) and error.code == "UNAUTHENTICATED":
+                if error.details == {"reason": "revoked"} if token else self._session.id == session:
+                    return
             # On the server, the session still belongs to the account.
             self._session.token, self.connected = None, False
             if self._socket:

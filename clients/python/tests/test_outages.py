@@ -346,9 +346,13 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         proxy.target, target, client._session.token = NOBODY, proxy.target, None
         proxy.cut()
         await until("it has noticed", lambda: not client.connected)
-        proxy.target = target
+        proxy.target, token = target, client.account.access_token
         with self.assertRaisesRegex(RequestError, "UNAUTHENTICATED"):
             await client.logout()
+        await asyncio.gather(client.logout(), client.login("root", "root password"))
+        self.assertEqual((await client.request("auth:me"))["username"], "root")
+        with self.assertRaisesRegex(RequestError, "revoked"):
+            await client.request("auth:authenticate", {"accessToken": token})
 
     async def test_nothing_runs_anonymously_in_a_new_session_whose_login_fails_for_the_moment(self) -> None:
         _, proxy = await self.start("serve", **ADMIN)

@@ -32,14 +32,14 @@ export class Account {
     this.identity = {};
     /** The latest logout; `pending` resolves with its end. @type {{ pending?: Promise<unknown> | null }} @private */
     this.lastLogout = {};
-    /** The access token of a logout that has not succeeded: a retry needs it. @type {string | null} @private */
+    /** The token of a logout that has not succeeded: a retry needs it. @type {string | null} @private */
     this.unrevoked = null;
     /** @type {any} @private */
     this.channel = null;
     /** Refresh tokens that this tab has used. @type {Set<string>} @private */
     this.used = new Set();
-    /** Functions that release the locks of these tokens. @type {((value?: any) => void)[]} */
-    this.locks = [];
+    /** Functions that release the locks of these tokens. @type {((value?: any) => void)[]} @private */
+    this.lockReleases = [];
     /** Resolves the pending request to the other tabs. @type {(known: Promise<boolean>) => void} @private */
     this.resolveTokens = () => {};
   }
@@ -89,13 +89,13 @@ export class Account {
 
   /**
    * Logs out: revokes the tokens and detaches the session from the account. Rejects if the server may not have done so.
-   * Call it again then, before the page is reloaded or the access token expires.
+   * Call it again then, before the page is reloaded.
    */
   async logout() {
     await this.endLogin('auth:logout');
   }
 
-  /** Logs out everywhere. Rejects with `UNAUTHENTICATED` if this login has ended before: the others go on. */
+  /** Logs out everywhere. If it rejects with `UNAUTHENTICATED`, only this login has ended: log in to end the others. */
   async logoutAll() {
     await this.endLogin('auth:logoutAll');
   }
@@ -178,7 +178,7 @@ export class Account {
         await this.holdLock(lock);
       };
       // Sandboxed pages are denied locks, and cannot share their tokens.
-      this.lock(usedToken, work).catch(resolve);
+      this.tryLock(usedToken, work).catch(resolve);
     });
     return refreshed ?? request();
   }
@@ -186,8 +186,9 @@ export class Account {
   /**
    * @param {string} refreshToken
    * @param {(lock: any) => unknown} callback
+   * @private
    */
-  lock(refreshToken, callback) {
+  tryLock(refreshToken, callback) {
     return /** @type {any} */ (navigator).locks.request(`${this.key}:${refreshToken.slice(-16)}`, { ifAvailable: true }, callback);
   }
 
@@ -197,13 +198,13 @@ export class Account {
    * @private
    */
   holdLock(lock) {
-    return lock && this.channel && new Promise((resolve) => this.locks.push(resolve));
+    return lock && this.channel && new Promise((resolve) => this.lockReleases.push(resolve));
   }
 
   /** Releases all locks: the tokens are no longer shared. @private */
   releaseLocks() {
     this.used.clear();
-    for (const release of this.locks.splice(0)) release();
+    for (const release of this.lockReleases.splice(0)) release();
   }
 
   /** Opens the channel to duplicated tabs, which have the same refresh token. It works only once. @internal */
@@ -212,14 +213,14 @@ export class Account {
     this.channel = new BroadcastChannel(this.key);
     this.channel.unref?.();
     this.channel.onmessage = (/** @type {any} */ { data }) => this.handleMessage(data);
-    for (const refreshToken of this.used) this.lock(refreshToken, (lock) => this.holdLock(lock));
+    for (const refreshToken of this.used) this.tryLock(refreshToken, (lock) => this.holdLock(lock));
   }
 
   /** Closes the channel, because this page can no longer respond. @internal */
   closeChannel() {
     this.channel?.close();
     this.channel = null;
-    for (const release of this.locks.splice(0)) release();
+    for (const release of this.lockReleases.splice(0)) release();
   }
 
   /**
@@ -255,33 +256,25 @@ export class Account {
    * @private
    */
   async endLogin(method) {
-    const { connection, session } = this.client;
-    const accessToken = (this.unrevoked ??= this.accessToken);
-    /** The session in which the logout was sent. @type {string | null | undefined} */
-    let sessionId = '';
-    const send = () => {
-      sessionId = session?.id;
-      return this.client.request(method, {});
-    };
-    // In a retry, the session is anonymous.
-    const response = accessToken && !this.login_ ? this.client.request('auth:authenticate', { accessToken }).then(send) : send();
+    const { client } = this;
+    const { connection, session } = client;
+    const token = (this.unrevoked ??= this.login_?.refreshToken ?? this.accessToken);
+    const response = client.request(method, {});
+    const revoked = response.catch((error) => {
+      // The session is anonymous: the login has ended, or the session is a new one, as in a retry.
+      if (error.code === 'UNAUTHENTICATED') return token && client.request('auth:revoke', { token }, { idempotent: true });
+      // On the server, the session still belongs to the account: the next connection starts a new one.
+      session?.forget();
+      if (connection.socket) connection.drop();
+      throw error;
+    });
     // If the page is reloaded before the server knows, it must not resume the session of the account.
     session?.storage?.removeItem(session.key);
     /** @type {{ pending: any }} */
-    const logout = { pending: response.catch(() => {}).then(() => (logout.pending = null)) };
+    const logout = { pending: revoked.catch(() => {}).then(() => (logout.pending = null)) };
     this.lastLogout = logout;
     this.clearLogin('logout');
-    try {
-      await response;
-    } catch (/** @type {any} */ error) {
-      // The server has already ended the login. In a new session, that answer says nothing about it.
-      if (error.details?.reason !== 'revoked' && (error.code !== 'UNAUTHENTICATED' || sessionId !== session?.id)) {
-        // On the server, the session still belongs to the account: the next connection starts a new one.
-        session?.forget();
-        if (connection.socket) connection.drop();
-        throw error;
-      }
-    }
+    await revoked;
     this.unrevoked = null;
     await this.refreshSession();
     // A refusal has not ended the other logins.
@@ -291,6 +284,7 @@ export class Account {
   /**
    * Authenticates a new session before anything else is sent.
    * @param {() => void} next called in any case, also once the connection was dropped
+   * @internal
    */
   authenticate(next) {
     const { login_: login, refreshing } = this;
@@ -332,7 +326,7 @@ export class Account {
     };
   }
 
-  /** The access token to send with the resume request. */
+  /** The access token to send with the resume request. @internal */
   credentials() {
     const { login_: login } = this;
     return this.identity && login && login.expiresAt > Date.now() ? { accessToken: login.accessToken } : {};
@@ -366,6 +360,7 @@ export class Account {
   /**
    * The server reports that the authentication has expired or was revoked.
    * @param {{ reason: string, graceMs: number }} data
+   * @internal
    */
   expired({ reason }) {
     if (!this.login_) return;

@@ -258,23 +258,24 @@ test('a page that is denied locks refreshes all the same', async () => {
   });
 });
 
-test('a logout that reaches only a new session rejects: it has revoked nothing', async () => {
-  const other = await startServer(['serve'], cheap);
-  const line = await cable(server.port);
-  const { client } = await somebody({}, { ...server, url: line.url });
-  line.lead(1);
-  line.cut();
-  await until('it is noticed', () => client.state !== 'connected');
-  const logout = client.account.logout();
-  line.lead(other.port);
-  try {
-    await assert.rejects(logout, { code: 'UNAUTHENTICATED' });
-    assert.equal(client.account.user, null);
-  } finally {
-    client.disconnect();
-    await Promise.all([line.close(), other.stop()]);
-  }
-});
+const statusOf = async (accessToken) => (await fetch(`${server.http}/api/v1/auth/me`, { headers: { authorization: `Bearer ${accessToken}` } })).status;
+
+for (const method of ['logout', 'logoutAll']) {
+  test(`a ${method} that reaches only a new session revokes its own login`, async (t) => {
+    const line = await cable(server.port);
+    const { client } = await somebody({}, { ...server, url: line.url });
+    t.after(() => (client.disconnect(), line.close()));
+    const { accessToken } = client.account;
+    line.lead(1);
+    line.cut();
+    await until('it is noticed', () => client.state !== 'connected');
+    client.session.forget();
+    const done = client.account[method]();
+    line.lead(server.port);
+    await (method === 'logout' ? done : assert.rejects(done, { code: 'UNAUTHENTICATED' }));
+    assert.equal(await statusOf(accessToken), 401);
+  });
+}
 
 test('whoever logs out without a network is logged out, hears that the server does not know, and can try again', async (t) => {
   const line = await cable(server.port);
@@ -292,14 +293,9 @@ test('whoever logs out without a network is logged out, hears that the server do
   await until('there is a network again', () => client.state === 'connected');
   assert.notEqual(client.session.id, id);
   await assert.rejects(client.account.me(), { code: 'UNAUTHENTICATED' });
-  const logOut = async () => {
-    await client.account.logout();
-    assert.equal((await fetch(`${server.http}/api/v1/auth/me`, { headers: { authorization: `Bearer ${accessToken}` } })).status, 401);
-  };
-  // Two at once may fail, but neither succeeds before the token is revoked.
-  await Promise.all([logOut(), logOut()].map((done) => done.catch((error) => assert.notEqual(error.code, 'ERR_ASSERTION'))));
-  await logOut();
-  await assert.rejects(client.account.me(), { code: 'UNAUTHENTICATED' });
+  assert.equal(await statusOf(accessToken), 200);
+  const logOut = () => client.account.logout().then(() => statusOf(accessToken));
+  assert.deepEqual(await Promise.all([logOut(), logOut()]), [401, 401]);
 });
 
 test('a second logout succeeds if the first one has only lost its answer', async (t) => {

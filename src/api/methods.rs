@@ -38,6 +38,7 @@ signatures! {
     AUTH_ME = "auth:me": Option<EmptyParams> => Me;
     AUTH_REFRESH = "auth:refresh": AuthRefreshParams => Tokens;
     AUTH_REGISTER = "auth:register": Credentials => Registered;
+    AUTH_REVOKE = "auth:revoke": AuthRevokeParams => Done;
     AUTH_REVOKE_KEY = "auth:revokeKey": AuthRevokeKeyParams => Revoked;
     AUTH_SETUP = "auth:setup": AuthSetupParams => Done;
 

@@ -1,4 +1,4 @@
-//! A refresh whose answer is lost, and a thief who pretends that.
+//! A refresh whose answer is lost, a thief who pretends that, and revocation by token.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -8,7 +8,7 @@ use helios::config::Config;
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 
-use crate::accounts::{admin, logged_in, peer_of, server_with};
+use crate::accounts::{PASSWORD, admin, logged_in, peer_of, server_with};
 use crate::cluster_nodes::{ADMIN_PASSWORD, Cluster, wait_for};
 use crate::http::agent;
 use crate::jobs::ask;
@@ -22,6 +22,8 @@ fn server() -> (TestServer, Clock) {
     let clock = Clock::manual(1_795_000_000_000);
     let configure = |config: &mut Config| {
         config.auth.bcrypt_cost = 4;
+        config.auth.admin_user = "root".into();
+        config.auth.admin_password = "root password".into();
         config.limits.enabled = false;
         config.gateway.trusted_proxies = vec!["127.0.0.1".into()];
     };
@@ -35,6 +37,42 @@ async fn refresh(server: &TestServer, token: &Value, key: Option<&str>, from: &s
         (json!({ "refresh_token": token, "idempotency_key": key }), [("x-forwarded-for", from)]);
     let answer = call(server, "POST", "/api/v1/auth/refresh", "", Some(&params), &from).await;
     if answer.status == 200 { Ok(answer.json()["refresh_token"].take()) } else { Err(answer.status) }
+}
+
+/// Returns the status of the revocation.
+async fn revoke(server: &TestServer, token: &Value) -> u16 {
+    call(server, "POST", "/api/v1/auth/revoke", "", Some(&json!({ "token": token })), &[]).await.status
+}
+
+#[tokio::test]
+async fn any_token_of_a_login_revokes_it_and_no_other() {
+    let (server, _) = server();
+    let other = logged_in(&server, "ann").await["refreshToken"].take();
+    for kind in ["accessToken", "refreshToken", "newer"] {
+        let credentials = json!({ "username": "ann", "password": PASSWORD });
+        let mut login = ask(&mut server.peer().await, "auth:login", credentials).await;
+        login["newer"] = refresh(&server, &login["refreshToken"], None, "192.0.2.1").await.unwrap();
+        assert_eq!([revoke(&server, &login[kind]).await, revoke(&server, &login[kind]).await], [200, 200]);
+        assert_eq!(refresh(&server, &login["newer"], None, "192.0.2.1").await, Err(401), "{kind}");
+        let access = login["accessToken"].as_str().unwrap();
+        assert_eq!(call(&server, "GET", "/api/v1/auth/me", access, None, &[]).await.status, 401, "{kind}");
+    }
+    let other = refresh(&server, &other, None, "192.0.2.1").await.unwrap();
+    ask(&mut peer_of(&server, &admin(&server).await).await, "users:delete", json!({ "user": "ann" })).await;
+    assert_eq!(revoke(&server, &other).await, 200);
+}
+
+#[tokio::test]
+async fn an_expired_access_token_or_the_id_of_a_login_revokes_nothing() {
+    let (server, clock) = server();
+    let login = logged_in(&server, "ann").await;
+    let real = login["refreshToken"].as_str().unwrap();
+    let forged = json!(format!("{}{}", &real[..real.len() - 43], "A".repeat(43)));
+    clock.advance_ms(HOUR_MS);
+    for token in [&login["accessToken"], &forged, &json!("")] {
+        assert_eq!(revoke(&server, token).await, 401, "{token}");
+    }
+    refresh(&server, &login["refreshToken"], None, "192.0.2.1").await.unwrap();
 }
 
 #[tokio::test]

@@ -52,7 +52,7 @@ class Account:
         self._renewing: asyncio.Task[None] | None = None
         self._logouts = 0
         self.unrevoked: str | None = None
-        """The access token of a logout that has not succeeded: a retry needs it."""
+        """The token of a logout that has not succeeded: a retry needs it."""
         self.logging_out = asyncio.Lock()
 
     @property
@@ -79,7 +79,8 @@ class Account:
     def log_out(self) -> None:
         """Forgets the login, and those whose answers are still to come."""
         self._logouts += 1
-        self.unrevoked = self.access_token or self.unrevoked
+        if self._login:
+            self.unrevoked = self._login.refresh_token or self._login.access_token
         self.forget()
 
     def forget(self) -> None:

@@ -383,26 +383,22 @@ class Starling:
     async def logout(self) -> None:
         """Revokes the tokens of the login. If that fails it raises, and the client goes on in a new session.
 
-        Call it again then, before the access token expires.
+        Call it again then.
         """
-        is_retry = not self.account.access_token
         self.account.log_out()
         async with self.account.logging_out:
-            await self._revoke(self.account.unrevoked if is_retry else None)
+            if not await self._log_session_out() and self.account.unrevoked:
+                await self.request("auth:revoke", {"token": self.account.unrevoked}, idempotent=True)
             self.account.unrevoked = None
 
-    async def _revoke(self, token: str | None) -> None:
-        """Ends the login of an access token, or else that of the session."""
-        session = self._session.id
+    async def _log_session_out(self) -> bool:
+        """Returns False if the session is anonymous: the login has ended, or the session is a new one, as in a retry."""
         try:
-            if token:
-                await self.request("auth:authenticate", {"accessToken": token})
             await self.request("auth:logout", {})
+            return True
         except BaseException as error:
-            # The server has ended the login already. In a new session, that answer says nothing about it.
             if isinstance(error, RequestError) and error.code == "UNAUTHENTICATED":
-                if error.details == {"reason": "revoked"} if token else self._session.id == session:
-                    return
+                return False
             # On the server, the session still belongs to the account.
             self._session.token, self.connected = None, False
             if self._socket:

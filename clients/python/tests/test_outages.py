@@ -331,15 +331,18 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         server, proxy = await self.start("serve", **ADMIN)
         client = await self.client(proxy.url)
         await client.login("root", "root password")
-        proxy.target = NOBODY
+        proxy.target, token = NOBODY, client.account.access_token
         proxy.cut()
         with self.assertRaises(TimeoutError):
             await asyncio.wait_for(client.logout(), 0.1)
         proxy.target = server.port
         with self.assertRaisesRegex(HeliosError, "UNAUTHENTICATED"):
             await client.request("auth:me")
+        await client.logout()
+        with self.assertRaisesRegex(RequestError, "revoked"):
+            await client.request("auth:authenticate", {"accessToken": token})
 
-    async def test_a_logout_that_reaches_only_a_new_session_says_that_it_has_revoked_nothing(self) -> None:
+    async def test_a_logout_that_reaches_only_a_new_session_revokes_the_login(self) -> None:
         _, proxy = await self.start("serve", **ADMIN)
         client = await self.client(proxy.url)
         await client.login("root", "root password")
@@ -347,8 +350,6 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         proxy.cut()
         await until("it has noticed", lambda: not client.connected)
         proxy.target, token = target, client.account.access_token
-        with self.assertRaisesRegex(RequestError, "UNAUTHENTICATED"):
-            await client.logout()
         await asyncio.gather(client.logout(), client.login("root", "root password"))
         self.assertEqual((await client.request("auth:me"))["username"], "root")
         with self.assertRaisesRegex(RequestError, "revoked"):

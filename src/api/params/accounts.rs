@@ -144,6 +144,14 @@ pub(crate) struct AuthRefreshParams {
     pub(crate) idempotency_key: Option<String>,
 }
 
+/// Parameters of `auth:revoke`.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct AuthRevokeParams {
+    /// Any refresh token of the login, or an access token that has not expired.
+    pub(crate) token: String,
+}
+
 /// Parameters of `auth:authenticate`.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]

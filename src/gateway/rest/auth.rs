@@ -11,6 +11,7 @@ pub(super) const ROUTES: &[MethodRoute] = &[
     public("refresh", "/auth/refresh", api::AUTH_REFRESH.name).form(AnswerForm::Login),
     bare("logout", "post", "/auth/logout", api::AUTH_LOGOUT.name),
     bare("logout_all", "post", "/auth/logout-all", api::AUTH_LOGOUT_ALL.name),
+    public("revoke", "/auth/revoke", api::AUTH_REVOKE.name),
     bare("me", "get", "/auth/me", api::AUTH_ME.name).form(AnswerForm::Without(&["expires_at"])),
     bare("password", "post", "/auth/password", api::AUTH_CHANGE_PASSWORD.name)
         .input(RouteInput::ShortBody)

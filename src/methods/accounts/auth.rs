@@ -7,7 +7,8 @@ use super::pending_logout::PendingLogout;
 use super::{AccountDeps, AccountMethods, account_of, caller_of, login_of, permissions_of};
 use crate::api::{
     self, AuthAuthenticateParams, AuthChangePasswordParams, AuthExplainParams, AuthRefreshParams,
-    AuthSetupParams, Credentials, DONE, Done, EmptyParams, Explanation, Me, Registered, Tokens,
+    AuthRevokeParams, AuthSetupParams, Credentials, DONE, Done, EmptyParams, Explanation, Me, Registered,
+    Tokens,
 };
 use crate::methods::sessions::save_session;
 use accounts::LoginResult;
@@ -41,6 +42,8 @@ pub(super) fn add(to: &mut AccountMethods<'_>) {
     );
     to.method(api::AUTH_LOGOUT, about("Logs out: ends the current login.").run_to_completion(), logout);
     to.method(api::AUTH_LOGOUT_ALL, about("Ends all logins of the caller.").run_to_completion(), logout_all);
+    let text = "Ends the login of a token, whoever the caller is. Succeeds if it has ended before.";
+    to.method(api::AUTH_REVOKE, about(text).idempotent().run_to_completion(), revoke);
     let text = "Changes the password of the caller and ends all its other logins.";
     to.method(api::AUTH_CHANGE_PASSWORD, secret(text).run_to_completion(), change_password);
     to.method(
@@ -137,6 +140,11 @@ async fn logout_all(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> 
         pending.finish(done)
     };
     deps.credentials.supersede(ctx.starling().id(), logout).await
+}
+
+async fn revoke(ctx: Context, deps: AccountDeps, params: AuthRevokeParams) -> Result<Done, MethodError> {
+    deps.accounts.revoke_login(&caller_of(&ctx), &params.token).await?;
+    Ok(DONE)
 }
 
 async fn change_password(

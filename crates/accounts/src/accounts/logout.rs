@@ -3,12 +3,11 @@
 use uuid::Uuid;
 
 use super::login::target;
-use super::records::{User, login_key, put, user_key};
-use super::{Accounts, PlannedChange};
+use super::records::{LoginRecord, User, login_key, put, read, user_key};
+use super::{Accounts, PlannedChange, secret};
 use crate::audit::{AuditCaller, AuditEntry};
 use base::UserId;
-use identity::AccountError;
-use identity::{Account, Proof};
+use identity::{Account, AccountError, AuthenticationError, Proof, TokenError};
 use store::Command;
 
 impl Accounts {
@@ -20,11 +19,46 @@ impl Accounts {
         let Proof::Token { jti, sid, .. } = account.proof else {
             return Err(AccountError::Conflict("an API key cannot log out; revoke it instead"));
         };
-        let id = account.user;
+        self.end_login(caller, account.user, sid, Some(jti)).await
+    }
+
+    /// Ends the login of a refresh token, also of a used one, or of a valid access token. Succeeds
+    /// if that login has ended before.
+    ///
+    /// # Errors
+    /// If the token is invalid or an expired access token, or the change cannot be written.
+    pub async fn revoke_login(&self, caller: &AuditCaller, token: &str) -> Result<(), AccountError> {
+        let invalid = AuthenticationError::Token(TokenError::Invalid);
+        let Some((sid, shown)) = secret::parse(secret::REFRESH, token) else {
+            return match self.authenticate_token(token) {
+                Ok(principal) => self.logout(caller, principal.account().ok_or(invalid)?).await,
+                Err(AccountError::Refused(AuthenticationError::Revoked)) => Ok(()),
+                Err(error) => Err(error),
+            };
+        };
+        let Some(login) = read::<LoginRecord>(&self.view(), &login_key(sid))?.0 else { return Ok(()) };
+        // The id of a login is no proof: every access token contains it.
+        if !secret::was_issued(shown, &login.mac_key) {
+            return Err(invalid.into());
+        }
+        match self.end_login(caller, login.user, sid, None).await {
+            // The logins of a deleted user stay in the store until they expire.
+            Err(AccountError::NotFound(_)) => Ok(()),
+            ended => ended,
+        }
+    }
+
+    async fn end_login(
+        &self,
+        caller: &AuditCaller,
+        id: UserId,
+        sid: Uuid,
+        jti: Option<Uuid>,
+    ) -> Result<(), AccountError> {
         self.change(caller, move |me, view| {
             let user = me.user_in(view, id)?;
             let mut commands = vec![Command::delete(login_key(sid))];
-            commands.extend([sid, jti].map(|id| me.revocation(id, user.id, 0)));
+            commands.extend([Some(sid), jti].into_iter().flatten().map(|id| me.revocation(id, user.id, 0)));
             Ok(PlannedChange { entry: AuditEntry::done("auth.logout", target(&user)), commands, result: () })
         })
         .await

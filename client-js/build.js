@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { build } from 'esbuild';
+import { build, transformSync } from 'esbuild';
 import { minify } from 'terser';
 
 const root = dirname(fileURLToPath(import.meta.url));
@@ -34,6 +34,16 @@ const bundles = {
 // internal ones, which only code in the same bundle as the client may use.
 const sources = readdirSync(join(root, 'src')).map((name) => readFileSync(join(root, 'src', name), 'utf8'));
 const privates = [...sources.join('').matchAll(/@(?:private|internal)\s*\*\/\s*(?:async |this\.)?(\w+)/g)].map(([, name]) => name);
+// Modules reuse the same short names for their own members, which compresses better. Not one with a subclass, whose
+// objects have the members of another module too.
+const LETTERS = 'tesinrohacludpfmgyvwbkxjqz';
+const modules = sources.map((source) => transformSync(source, { loader: 'ts', minifyWhitespace: true }).code);
+const mentions = (code, name) => new RegExp(`\\b${name}\\b`).test(code);
+const mangleCache = {};
+for (const code of modules.filter((code) => !mentions(code, 'extends'))) {
+  const own = [...new Set(privates)].filter((name) => modules.every((other) => mentions(other, name) === (other === code)));
+  own.slice(0, LETTERS.length).forEach((name, at) => (mangleCache[name] = LETTERS[at]));
+}
 for (const [bundle, entry] of Object.entries(bundles)) {
   const { outputFiles: [{ text }] } = await build({
     entryPoints: [join(root, entry)],
@@ -41,6 +51,7 @@ for (const [bundle, entry] of Object.entries(bundles)) {
     bundle: true,
     minify: true,
     mangleProps: new RegExp(`^(${privates.join('|')})$`),
+    mangleCache,
     format: 'esm',
     target: 'es2022',
   });

@@ -56,16 +56,15 @@ fn proves_owner(
     claim: &ResumeRequest,
     claimant: &Principal,
 ) -> bool {
-    let is_owner = token::has_credentials_of(claimant, owner);
+    let is_own_client = || claim.instance.as_deref().is_some_and(|name| session.has_client(name));
+    // The client that has asked for a login may have lost the answer, and has no credentials then.
+    let is_proven = || token::has_credentials_of(claimant, owner) || is_own_client();
     if owner.subject() != claims.principal {
         // A token from before a log-in does not prove who has logged in since: the client that
-        // created the session could have kept a copy. Together with the credentials of the owner it
-        // is accepted. After a log-out there is no owner to prove.
-        let since = claims.principal.is_none() && is_owner;
+        // created the session could have kept a copy. After a log-out there is no owner to prove.
+        let since = claims.principal.is_none() && is_proven();
         return since || (owner.name().is_none() && claimant.name().is_none());
     }
-    // Nor does a token from before a new password or login, except for the client that has asked
-    // for that, and may have lost the answer.
-    let is_own_client = || claim.instance.as_deref().is_some_and(|name| session.has_client(name));
-    !token::is_of_other_login(claims, owner) || is_owner || is_own_client()
+    // Nor does a token from before a new password or login.
+    !token::is_of_other_login(claims, owner) || is_proven()
 }

@@ -1,7 +1,7 @@
 //! Edge servers without a disk that mirror the topics of their owner, through a real NATS server.
 
 use std::ops::Range;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use helios::base::{ByteSize, DurationOption};
 use helios::config::Config;
@@ -250,6 +250,24 @@ async fn the_fail_over_of_a_cluster_is_no_gap_on_its_edges() {
         expect_all(&mut bob, 1..2).await;
         bob.refute_notification("topic:gap").await;
     }
+}
+
+#[tokio::test]
+async fn the_silence_of_a_former_owner_does_not_cut_the_wait_for_the_next_one_short() {
+    let Some(nats) = Nats::start().await else { return };
+    let cable = TestProxy::to(&nats.address).await;
+    let _former = owner(&cable.address().to_string(), hasty).await;
+    let heartbeat = |ms| move |config: &mut Config| config.topics.nats.heartbeat = DurationOption::millis(ms);
+    let edge = edge(&nats.address, heartbeat(500));
+    let mut bob = subscriber(&edge).await;
+    let next = owner(&cable.address().to_string(), heartbeat(10_000)).await;
+    publish(&next, 0).await;
+    until("both are heard", || metric(&edge, "imported_total") == 1).await;
+    let cut = Instant::now();
+    cable.forward_to("127.0.0.1:1");
+    cable.cut();
+    while bob.expect_notification("topic:gap").await["reason"] != "unreachable" {}
+    assert!(cut.elapsed() >= Duration::from_millis(5 * 500), "{:?}", cut.elapsed());
 }
 
 #[tokio::test]

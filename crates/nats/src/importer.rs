@@ -233,7 +233,8 @@ impl Importer {
         }
         tracing::warn!(namespace = self.namespace, reason, "publications of other servers may be missing");
         if let Some(mirror) = &mut self.mirror {
-            return mirror.note_loss();
+            let is_awaited = self.disconnected == 0 && self.origins.values().any(ReceiveWindow::is_awaited);
+            return mirror.note_loss(is_awaited);
         }
         self.connection.metrics.gaps.inc();
         self.hub.report_remote_gap(&self.namespace);

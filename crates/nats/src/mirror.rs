@@ -148,9 +148,13 @@ impl NatsMirror {
         }
     }
 
-    /// Notes that publications may not have arrived. That is a gap unless the owner answers now.
-    pub(crate) fn note_loss(&mut self) {
-        self.give_up_ms = Some(self.connection.now_ms());
+    /// Notes that publications may not have arrived. That is a gap unless the owner answers now,
+    /// or within the usual time if one `is_awaited` that has not timed out.
+    pub(crate) fn note_loss(&mut self, is_awaited: bool) {
+        self.give_up_ms = match is_awaited {
+            true => self.give_up_ms.or(Some(end_of_patience_ms(&self.connection))),
+            false => Some(self.connection.now_ms()),
+        };
         self.topics.note_loss();
     }
 

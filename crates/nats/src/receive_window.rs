@@ -157,6 +157,11 @@ impl ReceiveWindow {
         !self.is_over() && self.progress_ms.take_if(is_late).is_some()
     }
 
+    /// Whether the origin has neither stopped nor timed out.
+    pub(crate) fn is_awaited(&self) -> bool {
+        !self.closed && self.progress_ms.is_some()
+    }
+
     /// Starts the timeout anew if it has ended: an origin that stays silent then is another gap.
     pub(crate) fn expect_again(&mut self, now_ms: u64) {
         self.progress_ms.get_or_insert(now_ms);

@@ -76,6 +76,9 @@ impl Session {
         if !self.dialect.extensions {
             self.resume_subscriptions();
         }
+        if !self.dialect.extensions && greeting.is_some_and(|greeting| greeting.restarted) {
+            self.report_presence_reset();
+        }
         self.complete(effects);
         if let Some(page) = former_page {
             page.cancel();

@@ -6,6 +6,7 @@ use super::Session;
 use super::subscribe_options::{SessionSubscription, SubscriptionAuthorization};
 use crate::dispatch::Peer;
 use hub::{PresenceGrouping, PresencePage, Subscription};
+use protocol::TOPIC_PRESENCE;
 
 impl Session {
     /// The counts of a topic for a peer that resumes, as in the response to a subscribe.
@@ -14,6 +15,24 @@ impl Session {
         page.map_or(Value::Null, |PresencePage { sessions, users, anonymous, version, .. }| {
             json!({ "sessions": sessions, "users": users, "anonymous": anonymous, "version": version })
         })
+    }
+
+    /// Tells a peer without `hello` to list the members again after a restart: no diff names those
+    /// who were not restored.
+    pub(super) fn report_presence_reset(&self) {
+        let inner = self.subscriptions.0.lock();
+        let all = inner.iter().flat_map(|inner| inner.all.names().zip(inner.all.values()));
+        let is_allowed = |it: &SessionSubscription| it.authorization != SubscriptionAuthorization::Suspended;
+        let watched = all.filter(|(_, it)| it.options().presence && is_allowed(it));
+        let topics: Vec<String> = watched.map(|(topic, _)| topic.to_owned()).collect();
+        drop(inner);
+        for topic in topics {
+            if let (Value::Object(mut diff), Some(me)) = (self.presence_counts(&topic), self.me()) {
+                diff.extend([("topic".into(), topic.into()), ("truncated".into(), true.into())]);
+                // A connection that has ended meanwhile gets it from the replay buffer.
+                let _ = me.starling().notify(TOPIC_PRESENCE, &diff);
+            }
+        }
     }
 
     /// Pauses all subscriptions of a disconnected peer. A peer with positions needs none meanwhile.

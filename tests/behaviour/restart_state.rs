@@ -9,7 +9,7 @@ use helios::base::{Clock, DurationOption};
 use helios::client::{ClientOptions, Credential, Received};
 use helios::config::Config;
 use helios::dispatch::Context;
-use helios::hub::NamespaceOptions;
+use helios::hub::{Access, NamespaceOptions};
 use helios::jobs::TypeOptions;
 use helios::protocol::{Outgoing, RequestId};
 use helios::testing::{MockStarling, TestServer};
@@ -92,6 +92,48 @@ fn copy_files(from: &Path, to: &Path) {
     for file in std::fs::read_dir(from).unwrap().map(Result::unwrap).filter(|file| file.path().is_file()) {
         std::fs::copy(file.path(), to.join(file.file_name())).unwrap();
     }
+}
+
+fn open_room(config: &mut Config) {
+    config.topics.namespaces.insert("room".into(), NamespaceOptions::open());
+}
+
+#[tokio::test]
+async fn a_subscription_does_not_return_once_its_end_was_answered() {
+    let mut machine = Machine::start(|config| {
+        open_room(config);
+        (config.topics.stats, config.universes.everyone) = (Access::Everyone, true);
+    });
+    let mut client = MockStarling::connect(machine.server.ws_url()).await;
+    for (kind, params) in
+        [("topic", json!({ "topic": "room:a" })), ("metrics", json!({})), ("universes", json!({}))]
+    {
+        client.request(&format!("{kind}:subscribe"), params.clone()).await.unwrap();
+        client.request(&format!("{kind}:unsubscribe"), params).await.unwrap();
+        machine = machine.crash(0);
+        assert_eq!(machine.server.store().view().count(b"session:topic:"), 0, "{kind}");
+        assert!(machine.resume(&mut client).await);
+    }
+}
+
+#[tokio::test]
+async fn an_existing_client_is_told_to_list_the_members_again() {
+    let machine = Machine::start(open_room);
+    let options = ClientOptions { plain: true, ..ClientOptions::default() };
+    let mut client = MockStarling::connect_with(machine.server.ws_url(), options.clone()).await;
+    client.request("topic:subscribe", json!({ "topic": "room:a", "presence": true })).await.unwrap();
+    let mut without_token = machine.server.peer().await;
+    ask(&mut without_token, "topic:subscribe", json!({ "topic": "room:a" })).await;
+    while client.expect_notification("topic:presence").await["sessions"] != 2 {}
+    let machine = machine.crash(0);
+    let url = format!("{}?recover={}", machine.server.ws_url(), client.token());
+    let mut client = MockStarling::connect_with(&url, options).await;
+    // Earlier diffs may be replayed.
+    let mut diff = Value::Null;
+    while diff["truncated"] != true {
+        diff = client.expect_notification("topic:presence").await;
+    }
+    assert_eq!((&diff["topic"], &diff["sessions"]), (&json!("room:a"), &json!(1)));
 }
 
 #[tokio::test]
@@ -243,6 +285,22 @@ async fn calls_wait_for_their_provider_to_return_but_not_for_ever() {
     assert_eq!(refused(&mut caller, "pay:gone", json!({})).await.0, "METHOD_NOT_FOUND");
     assert!(machine.stored("session:service:pay:back").is_object());
     assert_eq!(ask(&mut caller, "pay:moved", json!({})).await, 7, "the program has taken it");
+}
+
+#[tokio::test]
+async fn only_who_may_provide_a_restored_method_can_withdraw_it() {
+    let mut machine = Machine::start(|config| config.services.everyone = true);
+    let mut provider = MockStarling::connect(machine.server.ws_url()).await;
+    for name in ["bank:send", "pay:send"] {
+        provide(&mut provider, name).await;
+    }
+    until("they are stored", || machine.stored("session:service:pay:send").is_object()).await;
+    machine.configure = |config| config.auth.anonymous = vec!["service:provide:pay".into()];
+    let machine = machine.crash(0);
+    let both = json!({ "methods": ["bank:send", "pay:send"] });
+    ask(&mut machine.server.peer().await, "services:withdraw", both).await;
+    until("one is removed", || machine.stored("session:service:pay:send").is_null()).await;
+    assert!(machine.stored("session:service:bank:send").is_object());
 }
 
 #[tokio::test]

@@ -268,7 +268,8 @@ async fn an_answer_lets_out_what_its_own_subscription_gets() {
         // As a page does that mounts twice.
         bob.peer().send_request("topic:subscribe", Some(&topic)).await.unwrap();
         until("it has begun", started).await;
-        bob.request("topic:unsubscribe", topic.clone()).await.unwrap();
+        bob.peer().send_request("topic:unsubscribe", Some(&topic)).await.unwrap();
+        until("it has ended", || !started()).await;
         let second = bob.peer().send_request("topic:subscribe", Some(&topic)).await.unwrap().to_string();
         until("it has begun again", started).await;
         publish(&mut ann, &name, json!(round)).await;

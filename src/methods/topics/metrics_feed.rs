@@ -48,7 +48,9 @@ pub(super) async fn unsubscribe(
     _: TopicDeps,
     _: Option<IgnoredParams>,
 ) -> Result<Ended, MethodError> {
-    Ok(Ended { ended: session_of(&ctx)?.unsubscribe(TOPIC) })
+    let ended = session_of(&ctx)?.unsubscribe(TOPIC);
+    save_session(ctx.starling()).await;
+    Ok(Ended { ended })
 }
 
 /// Counters, either totals or the difference over one second.

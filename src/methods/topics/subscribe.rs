@@ -216,6 +216,8 @@ pub(super) async fn unsubscribe(
     drop(LatestRequest::register(&ctx, &names));
     let session = session_of(&ctx)?;
     let ended = names.iter().filter(|name| session.unsubscribe(name)).count();
+    // Otherwise a crash would bring them back.
+    save_session(ctx.starling()).await;
     let ended = if single { TopicEnded::One(ended == 1) } else { TopicEnded::Several(ended as u64) };
     Ok(TopicUnsubscribed { ended })
 }

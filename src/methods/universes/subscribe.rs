@@ -46,5 +46,6 @@ pub(super) async fn unsubscribe(
     let session = session_of(&ctx)?;
     let topics = params.unwrap_or_default().topics()?;
     let ended = topics.iter().filter(|topic| session.unsubscribe(topic)).count();
+    save_session(ctx.starling()).await;
     Ok(Ended { ended: ended > 0 })
 }

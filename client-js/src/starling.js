@@ -233,7 +233,8 @@ export class Starling {
 
   /** @param {'wait' | 'fail'} queue @internal */
   checkQueue(queue) {
-    if (this.state === 'connected') return;
+    // Listeners of `gap` and `recovered` run between the `hello` and the state `connected`.
+    if (this.state === 'connected' || this.hello) return;
     if (queue === 'fail') throw new ConnectionError('not connected');
     if (this.queue.length >= this.options.queueMax) {
       throw new ConnectionError(`the queue is full (${this.options.queueMax} calls)`);

@@ -245,6 +245,15 @@ test('a gap is told, also after a restart of the server', async () => {
   await next.stop();
 });
 
+test('the listener of a gap can read the state again, also with a client that queues nothing', async (t) => {
+  const { client, crash } = await crashing(t, { queue: 'fail' });
+  let reading;
+  await client.subscribe(fresh(), () => {}, { onGap: () => (reading = client.request('kv:get', { key: 'state' }).catch((error) => error)) }).ready;
+  await crash();
+  await until('there is a gap', () => reading);
+  assert.equal(await reading, null);
+});
+
 test('a subscription whose response was lost before a restart gets each publication once', async (t) => {
   const [topic, dir, seen] = ['ledger:a', mkdtempSync(join(tmpdir(), 'helios-js-')), []];
   const rules = { SUBSCRIBE: 'everyone', PUBLISH: 'everyone', DURABLE: 'true' };

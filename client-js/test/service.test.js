@@ -186,6 +186,23 @@ test('a provider that stops without a connection gets no more calls', async () =
   assert.equal(await caller.request('leaving:work'), 'from the other');
 });
 
+test('the signal of a running call is aborted when the server has crashed, and not by a reconnect', async (t) => {
+  const { url, client, line, crash } = await crashing(t);
+  const signals = [];
+  await serve(client, 'long:work', (_, { signal }) => (signals.push(signal), new Promise(() => {}))).ready;
+  const call = async (url) => void (await connected({ reconnect: false }, url)).request('long:work').catch(() => {});
+  await call(url);
+  await until('it runs', () => signals.length === 1);
+  line.cut();
+  await client.request('system:ping');
+  assert.equal(signals[0].aborted, false);
+  await call(await crash());
+  await until('the next one runs', () => signals.length === 2);
+  assert.deepEqual(signals.map(({ aborted }) => aborted), [true, false]);
+  await client.end();
+  assert.equal(signals[1].aborted, true);
+});
+
 test('a method that is withdrawn during a restart is not kept for the return of its provider', async (t) => {
   const { client, line, crash } = await crashing(t);
   const [withdrawn, kept] = ['gone:one', 'away:one'].map((name) => serve(client, name, () => 1));

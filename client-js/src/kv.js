@@ -18,7 +18,7 @@ const PAGE = 1_000;
  *
  * @typedef {{ ttlMs?: number, keepTtl?: boolean, ifVersion?: number, ifExists?: boolean, encoding?: Encoding }} SetOptions
  *
- * @typedef {{ change: KeyChange, message: { key: string, value: any }, end: Error | null }} KeyWatchEvents
+ * @typedef {{ change: KeyChange, message: { key: string, value: any }, load: void, end: Error | null }} KeyWatchEvents
  */
 
 /** @param {string} text */
@@ -168,7 +168,8 @@ export class KeyWatch {
   }
 
   /**
-   * Calls a listener for each `change`, for each `message` (the operation `emit` of `kv:commit`), or at the `end`.
+   * Calls a listener for each `change`, for each `message` (the operation `emit` of `kv:commit`), after each `load` of all
+   * entries, or at the `end`.
    * @template {keyof KeyWatchEvents} Name
    * @param {Name} name
    * @param {(event: KeyWatchEvents[Name]) => void} listener
@@ -293,6 +294,7 @@ export class KeyWatch {
     this.position = position;
     for (const event of buffered) this.handleChanges(event);
     this.settle(null);
+    this.events.emit('load', undefined);
   }
 
   /** @param {any} event */

@@ -261,10 +261,10 @@ export class KeyStore extends Store {
     const watch = (this.watch = new KeyValue(client).watchKey(this.key));
     watch.on('change', () => this.showStored());
     // A key that does not exist has no change, and an earlier watch may have shown a value.
-    watch.ready.then(() => {
+    watch.on('load', () => {
       this.failures = 0;
       if (this.value !== undefined && !watch.entries.has(this.key)) this.showStored();
-    }, () => {});
+    });
     /** @type {ReturnType<typeof setTimeout> | undefined} */
     let retry;
     watch.on('end', (error) => {
@@ -289,7 +289,9 @@ export class KeyStore extends Store {
   /** Shows the stored value, unless this page has changed it since. */
   showStored() {
     const entry = this.watch?.entries.get(this.key);
-    if (this.pending === 0 && (!entry || entry.version >= this.version)) this.show(entry?.value);
+    // The absence of a key is as recent as the revision that ends the position of the watch.
+    const version = entry?.version ?? (this.watch?.ended === false ? Number(this.watch.position?.split('-').pop() ?? 0) : Infinity);
+    if (this.pending === 0 && version >= this.version) this.show(entry?.value);
   }
 
   /** @param {unknown} value */

@@ -12,7 +12,7 @@ import { until as eventually, startServer } from './helper.js';
 
 let server;
 let client;
-const { connected, wired } = clients(() => server);
+const { connected, wired, crashing } = clients(() => server);
 before(async () => {
   server = await startServer();
   client = new Starling(server.url);
@@ -205,6 +205,25 @@ test('a key store begins once the session has room for another watch', async (t)
   await eventually('it is refused', () => store.failed);
   await reader.request('kv:unwatch', { watch: watches[0].watch });
   await eventually('it has the value', () => store.value === 1);
+});
+
+test('a key store keeps a new value that is confirmed before its watch is back, until that knows better', async (t) => {
+  const { client: writer, crash } = await crashing(t);
+  const [stores, shown] = [[keyStore(writer, 'stays'), keyStore(writer, 'goes')], []];
+  t.after(stores[0].subscribe((value) => shown.push(value)));
+  t.after(stores[1].subscribe(() => {}));
+  await Promise.all(stores.map(({ watch }) => watch.ready));
+  const held = stores.map(({ watch }) => t.mock.method(watch.registration, 'run', () => {}));
+  await crash();
+  await eventually('it is back', () => writer.hello?.recovery?.restarted);
+  await Promise.all(stores.map((store) => store.set(1)));
+  await writer.request('kv:delete', { key: 'goes' });
+  // As if the server had lost the position: it is loaded again, and has no change.
+  stores[1].watch.position = null;
+  held.forEach(({ mock }) => mock.restore());
+  stores.forEach(({ watch }) => watch.registration.renew());
+  await eventually('both know', () => stores[0].watch.get('stays') === 1 && stores[1].value === undefined);
+  assert.ok(shown.slice(shown.indexOf(1)).every((value) => value === 1), `${shown}`);
 });
 
 test('a key store of a client without a session shows the values of a server that has lost its data', async (t) => {

@@ -18,14 +18,14 @@ export class Account {
     identity: object | null;
     /** The latest logout; `pending` resolves with its end. @type {{ pending?: Promise<unknown> | null }} @private */
     private lastLogout;
-    /** The access token of a logout that has not succeeded: a retry needs it. @type {string | null} @private */
+    /** The token of a logout that has not succeeded: a retry needs it. @type {string | null} @private */
     private unrevoked;
     /** @type {any} @private */
     private channel;
     /** Refresh tokens that this tab has used. @type {Set<string>} @private */
     private used;
-    /** Functions that release the locks of these tokens. @type {((value?: any) => void)[]} */
-    locks: ((value?: any) => void)[];
+    /** Functions that release the locks of these tokens. @type {((value?: any) => void)[]} @private */
+    private lockReleases;
     /** Resolves the pending request to the other tabs. @type {(known: Promise<boolean>) => void} @private */
     private resolveTokens;
     /** The logged-in user, or null. @type {{ userId: string, username: string } | null} */
@@ -64,10 +64,10 @@ export class Account {
     }): Promise<User>;
     /**
      * Logs out: revokes the tokens and detaches the session from the account. Rejects if the server may not have done so.
-     * Call it again then, before the page is reloaded or the access token expires.
+     * Call it again then, before the page is reloaded.
      */
     logout(): Promise<void>;
-    /** Logs out everywhere. Rejects with `UNAUTHENTICATED` if this login has ended before: the others go on. */
+    /** Logs out everywhere. If it rejects with `UNAUTHENTICATED`, only this login has ended: log in to end the others. */
     logoutAll(): Promise<void>;
     /**
      * Returns the user that the session is authenticated as.
@@ -104,8 +104,9 @@ export class Account {
     /**
      * @param {string} refreshToken
      * @param {(lock: any) => unknown} callback
+     * @private
      */
-    lock(refreshToken: string, callback: (lock: any) => unknown): any;
+    private tryLock;
     /**
      * Keeps other tabs from using the refresh token again, as long as this one can share its replacement.
      * @param {any} lock
@@ -139,6 +140,7 @@ export class Account {
     /**
      * Authenticates a new session before anything else is sent.
      * @param {() => void} next called in any case, also once the connection was dropped
+     * @internal
      */
     authenticate(next: () => void): void;
     /**
@@ -147,7 +149,7 @@ export class Account {
      * @private
      */
     private reconnectIfTemporary;
-    /** The access token to send with the resume request. */
+    /** The access token to send with the resume request. @internal */
     credentials(): {
         accessToken: string;
     } | {
@@ -165,6 +167,7 @@ export class Account {
     /**
      * The server reports that the authentication has expired or was revoked.
      * @param {{ reason: string, graceMs: number }} data
+     * @internal
      */
     expired({ reason }: {
         reason: string;

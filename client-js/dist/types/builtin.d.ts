@@ -94,6 +94,11 @@ export interface BuiltinMethods {
     /** The username: 3 to 64 letters, digits, ".", "_" and "-". Case-insensitive. */
     username: string;
   }; answer: Registered };
+  /** Ends the login of a token, whoever the caller is. Succeeds if it has ended before. */
+  "auth:revoke": { params: {
+    /** Any refresh token of the login, or an access token that has not expired. */
+    token: string;
+  }; answer: Done };
   /** Revokes an API key of the caller. */
   "auth:revokeKey": { params: {
     /** The id of the key, or "*" for all keys. */

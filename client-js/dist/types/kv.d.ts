@@ -114,7 +114,8 @@ export class KeyWatch {
     off: (() => void)[];
     registration: Registration;
     /**
-     * Calls a listener for each `change`, for each `message` (the operation `emit` of `kv:commit`), or at the `end`.
+     * Calls a listener for each `change`, for each `message` (the operation `emit` of `kv:commit`), after each `load` of all
+     * entries, or at the `end`.
      * @template {keyof KeyWatchEvents} Name
      * @param {Name} name
      * @param {(event: KeyWatchEvents[Name]) => void} listener
@@ -208,6 +209,7 @@ export type KeyWatchEvents = {
         key: string;
         value: any;
     };
+    load: void;
     end: Error | null;
 };
 import { Emitter } from './emitter.js';

@@ -6,7 +6,8 @@
  * @property {any} caller who the server calls for, if not for itself
  * @property {string} [traceparent] the span that it is called by, and
  * @property {string} [tracestate] its state: pass both on with requests that it causes
- * @property {AbortSignal} signal aborted when the session is lost and the response can no longer be delivered
+ * @property {AbortSignal} signal aborted when the response can no longer be delivered: the session is lost, or the server
+ *   that has called a service has restarted
  * @property {(topic: string, data?: unknown) => void} notify sends a notification that belongs to the call
  * @property {(percent: number, status?: string, details?: unknown) => void} progress
  */
@@ -50,7 +51,8 @@ export type CallContext = {
      */
     tracestate?: string | undefined;
     /**
-     * aborted when the session is lost and the response can no longer be delivered
+     * aborted when the response can no longer be delivered: the session is lost, or the server
+     * that has called a service has restarted
      */
     signal: AbortSignal;
     /**

@@ -1,25 +1,4 @@
 /**
- * Who calls a provided method.
- * @typedef {object} Caller
- * @property {string} session
- * @property {string | null} name
- * @property {string | null} user the id of the user
- * @property {string[]} roles
- * @property {number} timeoutMs how long the caller still waits
- *
- * @typedef {import('./methods.js').CallContext & { caller: Caller }} ServiceContext
- * @typedef {(payload: any, context: ServiceContext) => unknown} ServiceHandler
- */
-/**
- * @typedef {object} ServiceOptions
- * @property {number} [concurrency] how many calls this client takes at the same time; 16 by default
- * @property {string} [description]
- * @property {boolean} [idempotent] a call may run again on another provider if this one disconnects
- * @property {number} [timeoutMs]
- * @property {object} [schema] the JSON Schema of the payload, which the server checks
- * @property {string} [permission] what callers need
- */
-/**
  * Provides a method for all clients of the server, which passes each call to a provider with a free slot. Needs the permission
  * `service:provide:NAMESPACE`. Registered again by itself after a reconnect.
  * @param {import('./starling.js').Starling} client
@@ -60,7 +39,8 @@ export type ServiceContext = import("./methods.js").CallContext & {
 export type ServiceHandler = (payload: any, context: ServiceContext) => unknown;
 export type ServiceOptions = {
     /**
-     * how many calls this client takes at the same time; 16 by default
+     * how many calls this client takes at the same time, not counting those whose `signal` is
+     * aborted; 16 by default
      */
     concurrency?: number | undefined;
     description?: string | undefined;

@@ -180,7 +180,7 @@ async fn a_client_that_has_lost_its_session_to_a_copy_does_not_get_it_back_after
         }
         until("it is disconnected", || !only_session(&machine).is_connected()).await;
         let (mut copy, _) = resume(&machine, &resuming(ann.token(), "copy", ann.position(), 1)).await;
-        copy.request("starling:set", &json!({ "name": "kept", "value": 1 })).await.unwrap();
+        copy.request("system:ping", &Value::Null).await.unwrap();
         let machine = machine.crash(0);
         ann.set_url(machine.server.ws_url());
         let position = ann.position() + 1;

@@ -61,8 +61,9 @@ impl Session {
         let effects = self.step(&mut state, LifecycleEvent::Attach(Arc::clone(link)));
         let (epoch, received) = state.inbound.take_over();
         let was_recorded = state.disconnect_time().is_some();
-        if let Some(resume) = &mut state.resume {
-            resume.attached(self.shared.clock.now_ms());
+        if state.resume.as_mut().is_some_and(|resume| resume.attached(self.shared.clock.now_ms())) {
+            // Otherwise a crash after its first answer would give the session back to the former.
+            self.note_effects();
         }
         let former_page = opened.positions.only.then(|| self.end_page(&mut state)).flatten();
         let greeting = self.catch_up(&mut state, link, opened, received);

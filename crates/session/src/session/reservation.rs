@@ -26,11 +26,12 @@ pub(crate) struct ResumingClient<'a> {
 
 impl ResumeState {
     /// Ends the reservation, because a connection has the session. Its peer may repeat requests, so
-    /// the retention of their responses restarts.
-    pub(super) fn attached(&mut self, now_ms: u64) {
+    /// the retention of their responses restarts. Returns whether it is another client than before.
+    pub(super) fn attached(&mut self, now_ms: u64) -> bool {
         self.reserved_at = None;
         self.unwritten |= self.disconnected.take().is_some();
         self.request_log.mark_resumed(now_ms);
+        std::mem::take(&mut self.has_new_client)
     }
 
     /// Whether this attempt of a client has made the latest reservation.
@@ -56,7 +57,8 @@ impl ResumeState {
 
     /// Gives the session to a client. Another one that had it becomes a former client.
     fn pass_to(&mut self, name: Option<&str>) {
-        self.unwritten |= self.clients.pass_to(name);
+        self.has_new_client |= self.clients.pass_to(name);
+        self.unwritten |= self.has_new_client;
         self.instance = name.map(Into::into);
     }
 }

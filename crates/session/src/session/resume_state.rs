@@ -27,6 +27,8 @@ pub(super) struct ResumeState {
     pub(super) instance: Option<Box<str>>,
     /// That client and those before it, whose view of the session is outdated.
     pub(super) clients: ClientHistory,
+    /// The session has passed to another client, which has not connected yet.
+    pub(super) has_new_client: bool,
     /// What former clients had sent, and was not processed yet when they lost the session.
     pub(super) former_backlog: Option<Arc<RequestBacklog>>,
     /// The number of the last attempt of the client to resume the session.

@@ -12,6 +12,8 @@ use crate::jobs::ask;
 use crate::rest::with;
 use crate::wait::until;
 
+const OWN_NAME: &str = "the secret name of its client";
+
 /// Returns the new connection, and why it has not got the session, or null.
 async fn resume(server: &TestServer, resume: Resume) -> (Client, Value) {
     let mut peer = server.connect(&ClientOptions { resume: Some(resume), ..ClientOptions::default() }).await;
@@ -20,7 +22,7 @@ async fn resume(server: &TestServer, resume: Resume) -> (Client, Value) {
 }
 
 async fn token_of(peer: &mut Client) -> Resume {
-    let token = text(&ask(peer, "starling:state", json!({ "instance": "mine" })).await["token"]);
+    let token = text(&ask(peer, "starling:state", json!({ "instance": OWN_NAME })).await["token"]);
     Resume { token, ..Resume::default() }
 }
 
@@ -50,7 +52,7 @@ async fn a_token_of_an_earlier_login_does_not_get_the_next_one() {
             "a key would get what waits for the login"
         );
         // Its own client may have lost the answer, and a page that is reloaded has the new login.
-        let own = Resume { instance: Some("mine".into()), attempt: 1, ..copy.clone() };
+        let own = Resume { instance: Some(OWN_NAME.into()), attempt: 1, ..copy.clone() };
         assert_eq!(resume(&server, own).await.1, Value::Null);
         let reloaded = Resume { access_token: Some(text(&given["accessToken"])), ..copy };
         assert_eq!(resume(&server, reloaded).await.1, Value::Null);

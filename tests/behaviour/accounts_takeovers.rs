@@ -98,21 +98,26 @@ async fn a_client_that_reconnects_keeps_its_running_login() {
 async fn the_answer_to_a_first_login_waits_for_its_client_and_not_for_the_creator_of_the_session() {
     let server = server();
     logged_in(&server, "ann").await;
-    let mut creator = server.peer().await;
-    let token = text(&ask(&mut creator, "starling:state", json!({ "instance": "creator" })).await["token"]);
-    drop(creator);
-    let mut ann = resume(&server, copy_of(&token, Some("ann"))).await;
-    reported(&mut ann, "hello").await;
-    let (disk, login) = stall(&server, &mut ann, "auth:login", credentials()).await;
-    drop((ann, disk));
-    until("it has ended", || server.connection_metrics().in_flight.get() == 0).await;
-    for name in [Some("creator"), Some("thief"), None] {
-        let mut other = resume(&server, copy_of(&token, name)).await;
-        assert_eq!(reported(&mut other, "hello").await["recovery"]["reason"], "other_principal");
+    let (first, secret, guessable) = ("the name of the creator", "the secret name of ann", "ann");
+    for own in [secret, guessable] {
+        let mut creator = server.peer().await;
+        let token = text(&ask(&mut creator, "starling:state", json!({ "instance": first })).await["token"]);
+        drop(creator);
+        let mut ann = resume(&server, copy_of(&token, Some(own))).await;
+        reported(&mut ann, "hello").await;
+        let (disk, login) = stall(&server, &mut ann, "auth:login", credentials()).await;
+        drop((ann, disk));
+        until("it has ended", || server.connection_metrics().in_flight.get() == 0).await;
+        for name in [Some(first), Some(guessable), None] {
+            let mut other = resume(&server, copy_of(&token, name)).await;
+            assert_eq!(reported(&mut other, "hello").await["recovery"]["reason"], "other_principal");
+        }
+        if own == secret {
+            let mut ann = resume(&server, copy_of(&token, Some(own))).await;
+            assert_eq!(reported(&mut ann, "hello").await["recovery"]["recovered"], true);
+            assert_eq!(ann.answer(&login).await.unwrap()["username"], "ann");
+        }
     }
-    let mut ann = resume(&server, copy_of(&token, Some("ann"))).await;
-    assert_eq!(reported(&mut ann, "hello").await["recovery"]["recovered"], true);
-    assert_eq!(ann.answer(&login).await.unwrap()["username"], "ann");
 }
 
 #[tokio::test]

@@ -7,6 +7,9 @@ use crate::dispatch::Peer;
 use crate::session::{ConnectionEpoch, Session};
 use identity::{Principal, StateClaims};
 
+/// The bytes from which the name of a client proves who it is: a shorter one can be guessed.
+const SECRET_INSTANCE_MIN: usize = 16;
+
 /// The owner that a claim was checked against, and the one that the resume brings.
 pub(super) struct OwnerChange {
     pub(super) from: Arc<Principal>,
@@ -56,7 +59,8 @@ fn proves_owner(
     claim: &ResumeRequest,
     claimant: &Principal,
 ) -> bool {
-    let is_own_client = || claim.instance.as_deref().is_some_and(|name| session.has_client(name));
+    let secret = claim.instance.as_deref().filter(|name| name.len() >= SECRET_INSTANCE_MIN);
+    let is_own_client = || secret.is_some_and(|name| session.has_client(name));
     // The client that has asked for a login may have lost the answer, and has no credentials then.
     let is_proven = || token::has_credentials_of(claimant, owner) || is_own_client();
     if owner.subject() != claims.principal {

@@ -47,6 +47,8 @@ pub(super) fn add(
         changing: Arc::default(),
     };
     deps.load();
+    // Those of an earlier time as leader: another leader may have reset them since.
+    drop(deps.metrics.custom().reset(None));
     let mut space = MethodNamespace { to, deps: &deps, everyone: false };
     let about = |text: &str| MethodOptions::described(text).idempotent().run_to_completion();
     let text = "Lists the custom metrics.";

@@ -272,6 +272,8 @@ async fn a_node_that_leads_again_has_the_current_custom_metrics() {
     for name in ["changed", "removed"] {
         ask(&mut peer, "metrics:define", metric(name, "Old")).await;
     }
+    ask(&mut peer, "metrics:define", json!({ "name": "orders", "type": "counter", "help": "Orders" })).await;
+    ask(&mut peer, "metrics:record", json!({ "name": "orders", "value": 5 })).await;
     drop(peer);
     let mut peer = lead((first + 1) % 3).await;
     for name in ["changed", "removed"] {
@@ -280,7 +282,9 @@ async fn a_node_that_leads_again_has_the_current_custom_metrics() {
     ask(&mut peer, "metrics:define", metric("changed", "New")).await;
     drop(peer);
     let defined = ask(&mut lead(first).await, "metrics:definitions", json!({})).await;
-    assert_eq!(defined["metrics"], json!([metric("changed", "New")]));
+    let [changed, _orders] = defined["metrics"].as_array().unwrap().as_slice() else { panic!("{defined}") };
+    assert_eq!(*changed, metric("changed", "New"));
+    assert_eq!(cluster.metric(first, "orders"), 0, "another leader may have reset it");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -149,7 +149,11 @@ export class Account {
     const { lastLogout } = this;
     if (lastLogout.pending) await lastLogout.pending;
     if (lastLogout !== this.lastLogout) throw new StarlingError('CONFLICT', 'logged out');
-    const response = await this.client.request(method, payload);
+    const response = await this.client.request(method, payload).catch((error) => {
+      // The server may have logged the session in all the same.
+      if (error.code === 'REQUEST_TIMEOUT' && !this.login_) this.logout().catch(() => {});
+      throw error;
+    });
     if (lastLogout === this.lastLogout) this.setLogin(toLogin(response));
     await this.refreshSession();
     return response;
@@ -259,10 +263,10 @@ export class Account {
     const { client } = this;
     const { connection, session } = client;
     const token = (this.unrevoked ??= this.login_?.refreshToken ?? this.accessToken);
-    const response = client.request(method, {});
+    const response = client.request(method, {}, { idempotent: true });
     const revoked = response.catch((error) => {
-      // The session is anonymous: the login has ended, or the session is a new one, as in a retry.
-      if (error.code === 'UNAUTHENTICATED') return token && client.request('auth:revoke', { token }, { idempotent: true });
+      // The session has no login, at most an API key: the login has ended, or the session is a new one, as in a retry.
+      if (error.code === 'UNAUTHENTICATED' || (token && error.code === 'PERMISSION_DENIED')) return token && client.request('auth:revoke', { token }, { idempotent: true });
       // On the server, the session still belongs to the account: the next connection starts a new one.
       session?.forget();
       if (connection.socket) connection.drop();

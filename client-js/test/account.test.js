@@ -277,6 +277,33 @@ for (const method of ['logout', 'logoutAll']) {
   });
 }
 
+test('a logout revokes its login if the session is lost on its way, also if the next one has an API key', async (t) => {
+  const { client: owner, name } = await somebody();
+  const { key: apiKey } = await owner.request('auth:createKey', { name: 'service', scopes: ['*'] });
+  const line = await cable(server.port);
+  const client = new Starling(line.url, { apiKey, backoffMin: 5 });
+  t.after(() => (owner.disconnect(), client.disconnect(), line.close()));
+  await client.connect();
+  await client.account.login(name, PASSWORD);
+  const { accessToken } = client.account;
+  line.freeze();
+  const done = client.account.logout();
+  client.session.saved.token = 'lost';
+  line.cut();
+  await done;
+  assert.equal(await statusOf(accessToken), 401);
+});
+
+test('a login that has timed out does not leave the session logged in', async (t) => {
+  const { client, name } = await somebody({ timeout: 1_000 });
+  t.after(() => client.disconnect());
+  await client.account.logout();
+  const handled = t.mock.method(client.requests.pending, 'get', () => undefined);
+  await assert.rejects(client.account.login(name, PASSWORD), { code: 'REQUEST_TIMEOUT' });
+  handled.mock.restore();
+  await until('it is anonymous', () => client.account.me().then(() => false, ({ code }) => code === 'UNAUTHENTICATED'));
+});
+
 test('whoever logs out without a network is logged out, hears that the server does not know, and can try again', async (t) => {
   const line = await cable(server.port);
   const storage = memory();

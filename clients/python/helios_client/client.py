@@ -376,7 +376,14 @@ class Starling:
         accept = self.account.accept_unless_logged_out()
         async with self.account.logging_out:
             pass  # An earlier logout must not end this login.
-        await self.call("auth:login", credentials, self._timeout, idempotent=False, on_response=accept)
+        try:
+            await self.call("auth:login", credentials, self._timeout, idempotent=False, on_response=accept)
+        except RequestTimeout:
+            if self.account.user is None:
+                # The server may have logged the session in all the same.
+                with suppress(HeliosError):
+                    await self.logout()
+            raise
         await self._replace_token()
         return self.account.user or {}
 
@@ -392,12 +399,14 @@ class Starling:
             self.account.unrevoked = None
 
     async def _log_session_out(self) -> bool:
-        """Returns False if the session is anonymous: the login has ended, or the session is a new one, as in a retry."""
+        """Returns False if the session has no login: that has ended, or the session is a new one, as in a retry."""
         try:
-            await self.request("auth:logout", {})
+            await self.request("auth:logout", {}, idempotent=True)
             return True
         except BaseException as error:
-            if isinstance(error, RequestError) and error.code == "UNAUTHENTICATED":
+            code = error.code if isinstance(error, RequestError) else None
+            # The second is the answer to an API key.
+            if code == "UNAUTHENTICATED" or (code == "PERMISSION_DENIED" and self.account.unrevoked):
                 return False
             # On the server, the session still belongs to the account.
             self._session.token, self.connected = None, False
@@ -451,7 +460,8 @@ class Starling:
 
         The server passes each call to the provider with the fewest; an ``idempotent`` one runs again elsewhere if this
         client disconnects. Needs the permission ``service:provide:NAMESPACE``. ``about`` may have ``description``,
-        ``timeoutMs``, ``schema`` and ``permission``.
+        ``timeoutMs``, ``schema`` and ``permission``. Calls that run when the server restarts or fails over go on to
+        their end, and no longer count for ``concurrency``.
         """
         service = {"name": method, "idempotent": idempotent, **about}
 

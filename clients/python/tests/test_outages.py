@@ -548,6 +548,14 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         await login
         self.assertIsNone(client.account.user)
 
+    async def test_a_login_that_has_timed_out_does_not_leave_the_session_logged_in(self) -> None:
+        server, _ = await self.start("serve", HELIOS__AUTH__BCRYPT_COST="4", **ADMIN)
+        client = await self.client(server.url, timeout=1)
+        with patch.object(client, "_handle_response"), self.assertRaisesRegex(HeliosError, "REQUEST_TIMEOUT"):
+            await client.login("root", "root password")
+        with self.assertRaisesRegex(RequestError, "UNAUTHENTICATED"):
+            await client.request("auth:me")
+
     async def test_a_worker_that_is_started_during_its_stop_takes_jobs(self) -> None:
         server, _ = await self.start()
         client, done = await self.client(server.url), []

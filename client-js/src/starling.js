@@ -68,6 +68,8 @@ export class Starling {
     this.ordinal = 0;
     /** Aborted when the session is lost: responses to the server's requests can no longer be delivered. */
     this.controller = new AbortController();
+    /** Listeners of `recovered` or `gap` run, and the state `connected` follows at once. @private */
+    this.isResuming = false;
     /** @type {Record<'text' | 'json' | 'binary', Set<(value: any) => void>>} */
     this.foreign = { text: new Set(), json: new Set(), binary: new Set() };
     /** @private */
@@ -233,8 +235,7 @@ export class Starling {
 
   /** @param {'wait' | 'fail'} queue @internal */
   checkQueue(queue) {
-    // Listeners of `gap` and `recovered` run between the `hello` and the state `connected`.
-    if (this.state === 'connected' || this.hello) return;
+    if (this.state === 'connected' || this.isResuming) return;
     if (queue === 'fail') throw new ConnectionError('not connected');
     if (this.queue.length >= this.options.queueMax) {
       throw new ConnectionError(`the queue is full (${this.options.queueMax} calls)`);
@@ -527,10 +528,13 @@ export class Starling {
     this.events.emit('hello', hello);
     // Unacknowledged messages are resent before queued ones are sent.
     const same = Boolean(session) && this.session?.saved?.session === session;
+    this.isResuming = same;
     if (!isStale()) this.session?.handleHello(session, hello?.recovery);
     const next = () => {
+      this.isResuming = true;
       // Subscriptions of a resumed session are not requested again.
       if (!isStale()) this.subscriptions?.connected(same && hello?.recovery ? (hello.recovery.topics ?? {}) : null, hello?.recovery?.restarted);
+      this.isResuming = false;
       if (!isStale()) this.connection.ready();
       if (!isStale()) this.events.emit('connected', { session });
       if (!isStale()) this.session?.scheduleRefresh();

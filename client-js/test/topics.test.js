@@ -249,9 +249,11 @@ test('the listener of a gap can read the state again, also with a client that qu
   const { client, crash } = await crashing(t, { queue: 'fail' });
   let reading;
   await client.subscribe(fresh(), () => {}, { onGap: () => (reading = client.request('kv:get', { key: 'state' }).catch((error) => error)) }).ready;
+  const offline = [];
+  client.events.on('state', (state) => state === 'connecting' && offline.push(client.request('demo:echo', 1).catch(({ message }) => message)));
   await crash();
-  await until('there is a gap', () => reading);
-  assert.equal(await reading, null);
+  await until('there is a gap', () => Boolean(reading));
+  assert.deepEqual([await reading, await offline[0]], [null, 'not connected']);
 });
 
 test('a subscription whose response was lost before a restart gets each publication once', async (t) => {

@@ -34,13 +34,13 @@ const bundles = {
 // internal ones, which only code in the same bundle as the client may use.
 const sources = readdirSync(join(root, 'src')).map((name) => readFileSync(join(root, 'src', name), 'utf8'));
 const privates = [...sources.join('').matchAll(/@(?:private|internal)\s*\*\/\s*(?:async |this\.)?(\w+)/g)].map(([, name]) => name);
-// Modules reuse the same short names for their own members, which compresses better. Not one with a subclass, whose
-// objects have the members of another module too.
+// Modules reuse the same short names for their own members, which compresses better. Not one with a subclass that
+// has members: its objects have those of another module too.
 const LETTERS = 'tesinrohacludpfmgyvwbkxjqz';
 const modules = sources.map((source) => transformSync(source, { loader: 'ts', minifyWhitespace: true }).code);
 const mentions = (code, name) => new RegExp(`\\b${name}\\b`).test(code);
 const mangleCache = {};
-for (const code of modules.filter((code) => !mentions(code, 'extends'))) {
+for (const code of modules.filter((code) => !/\bextends\b(?! \w+\{\})/.test(code))) {
   const own = [...new Set(privates)].filter((name) => modules.every((other) => mentions(other, name) === (other === code)));
   own.slice(0, LETTERS.length).forEach((name, at) => (mangleCache[name] = LETTERS[at]));
 }

@@ -334,8 +334,8 @@ class JobStore extends Store {
     const latest = {};
     const update = (/** @type {Partial<JobState>} */ changes) => show(Object.assign(latest, changes));
     const off = [job.on('status', (status) => update({ status })), job.on('progress', (progress) => update({ progress }))];
-    // Others may have followed the job before: then its events so far are gone.
-    job.load().then(({ status, progress }) => show({ status, progress, ...latest }), fail);
+    // Others may have followed the job before: then its events so far are gone. After an outage, it reloads by itself.
+    job.load().then(({ status, progress }) => show({ status, progress, ...latest }), (error) => error.retryable || fail(error));
     job.result().then((result) => show({ result }), fail);
     return () => {
       ended = true;

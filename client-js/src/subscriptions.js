@@ -339,16 +339,22 @@ export class Subscription {
     this.gapReason = null;
     this.failures = 0;
     this.seen = result.position ?? null;
-    if (reason || result.recovered !== true) {
-      // Publications that are still being handled no longer affect the position.
-      this.unhandled = [];
-      this.position = this.seen;
-    }
+    if (reason || result.recovered !== true) this.restartAt(this.seen);
     this.setState('subscribed');
     this.settle(null);
     if (reason) this.reportGap(reason, null);
     // Members may have joined or left meanwhile: their names must be requested.
     if (result.presence) this.events.emit('presence', { joined: [], left: [], truncated: true, ...result.presence });
+  }
+
+  /**
+   * Goes on from a position, which publications that are still being handled no longer affect.
+   * @param {string | null} position
+   * @internal
+   */
+  restartAt(position) {
+    this.unhandled = [];
+    this.position = this.seen = position;
   }
 
   /**

@@ -9,6 +9,9 @@ import { PUBLISHER, TabTopics } from './tabs-topics.js';
 /** Operations of the account that tabs may ask for. */
 const ACCOUNT = ['register', 'login', 'use', 'logout', 'logoutAll', 'me', 'changePassword', 'refresh'];
 
+/** The tab itself applies `timeout` and `queue` to its requests. */
+const WAITING = /** @type {const} */ ({ timeout: 0, queue: 'wait' });
+
 /** What belongs to one client, and would end with any tab: services and workers. */
 const ALONE = ['services:provide', 'jobs:work'];
 
@@ -242,8 +245,8 @@ export class TabConnection {
       // The heartbeat of the tab: is this worker there? The server is asked by that of the worker.
       if (method === 'system:ping' && payload == null) return { pong: true, timestamp: Date.now() };
       // The answer says what is to be ended.
-      if (method === 'kv:watch') return client.request(method, /** @type {any} */ (payload), { timeout: 0, signal: watchRequests.signal });
-      return client.request(method, method === 'topic:publish' ? this.publication(payload) : payload, { timeout: 0, peer, signal, onNotification: notify });
+      if (method === 'kv:watch') return client.request(method, /** @type {any} */ (payload), { ...WAITING, signal: watchRequests.signal });
+      return client.request(method, method === 'topic:publish' ? this.publication(payload) : payload, { ...WAITING, peer, signal, onNotification: notify });
     };
     try {
       const data = /** @type {any} */ (await work());

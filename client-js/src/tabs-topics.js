@@ -39,7 +39,7 @@ export class TabTopics {
     try {
       const subscription = this.subscription(topic, presence, about);
       await subscription.ready;
-      const counts = presence && !topic.includes('*') ? await this.client.request('topic:presence', { topic, limit: 0 }, { idempotent: true }).catch(unlessRetryable) : null;
+      const counts = presence && !topic.includes('*') ? await this.request('topic:presence', { topic, limit: 0 }).catch(unlessRetryable) : null;
       const position = subscription.seen;
       // The position of a pattern says nothing about what was missed.
       const isCurrent = !since || (since === position && !topic.includes('*'));
@@ -51,6 +51,16 @@ export class TabTopics {
       this.remove(tab, topic, interest);
       throw error;
     }
+  }
+
+  /**
+   * Makes a request that outlasts an outage. A tab would repeat its own only on its next connection to the worker.
+   * @param {string} method
+   * @param {unknown} payload
+   * @returns {Promise<any>}
+   */
+  request(method, payload) {
+    return /** @type {import('./subscriptions.js').Subscriptions} */ (this.client.subscriptions).request(method, payload);
   }
 
   /**
@@ -70,7 +80,11 @@ export class TabTopics {
     }
     const subscription = this.client.subscribe(topic, (_, publication) => this.publish(topic, publication), { presence, about });
     const notify = (/** @type {string} */ name, /** @type {any} */ data) => this.notify(topic, name, data);
-    subscription.on('gap', ({ reason, missed }) => notify('topic:gap', { topic, reason, missed }));
+    subscription.on('gap', ({ reason, missed }) => {
+      // It has begun anew, maybe in another history.
+      if (missed === null) notify('tabs:position', { topic, position: subscription.seen });
+      notify('topic:gap', { topic, reason, missed });
+    });
     subscription.on('presence', (change) => notify('topic:presence', { topic, ...change }));
     // Before it is ready, the response has the error. A tab would take `topic:ended` for that of an earlier subscription.
     let isReady = false;
@@ -92,7 +106,7 @@ export class TabTopics {
     const missed = [];
     for (let from = since, more = true; more; ) {
       /** @type {any} */
-      const page = await this.client.request('topic:history', { topic, since: from, limit: PAGE }, { idempotent: true }).catch((error) => {
+      const page = await this.request('topic:history', { topic, since: from, limit: PAGE }).catch((error) => {
         if (error.code !== 'POSITION_LOST') throw error;
         return { lost: error.details };
       });

@@ -95,6 +95,10 @@ class SharedStarling extends Starling {
     this.on('tabs:connection', ({ state }) => (this.offline = state !== 'connected'));
     this.on('tabs:error', ({ code, message, details }) => this.events.emit('error', new StarlingError(code, message, details)));
     this.on('tabs:unconfirmed', (messages) => this.events.emit('unconfirmed', messages));
+    this.on('tabs:position', ({ topic, position }) => {
+      const subscription = this.subscription(topic);
+      if (subscription?.state === 'subscribed') subscription.restartAt(position);
+    });
     this.on('tabs:restarted', () => {
       const session = this.hello?.session ?? null;
       this.events.emit('recovered', { session, same: true, recovered: true, replayed: 0, reason: null, restarted: true });

@@ -4,6 +4,7 @@ import { after, before, test } from 'node:test';
 
 import { KeyValue } from '../src/kv.js';
 import { NodeWebSocket } from '../src/node-websocket.js';
+import { jobStore } from '../src/stores.js';
 import { sharedStarling } from '../src/tabs.js';
 import { TabHub } from '../src/tabs-hub.js';
 import { cable } from './cable.js';
@@ -18,8 +19,8 @@ after(() => server.stop());
 const FAST = { backoffMin: 5, backoffMax: 20 };
 
 /** A tab of the hub that was started last. */
-async function openTab(url) {
-  const tab = sharedStarling(url, FAST);
+async function openTab(url, options) {
+  const tab = sharedStarling(url, { ...FAST, ...options });
   open.push(tab);
   await tab.connect();
   return tab;
@@ -162,4 +163,33 @@ test('a watch of a tab whose response was lost in a restart is registered once',
   line.cut();
   await watch.ready;
   assert.deepEqual(methods.filter((method) => method === 'kv:watch'), ['kv:watch']);
+});
+
+test('what may wait for the server does so in a tab, although the default is to fail', async (t) => {
+  const line = await cable(server.port);
+  cables.push(line);
+  const { tab: first, shared } = await startHub(line.url, { queue: 'fail' });
+  const [tab, job] = [await openTab(line.url, { queue: 'fail' }), await first.jobs.enqueue('waiting')];
+  await first.subscribe('demo:waiting', () => {}, { presence: true }).ready;
+  line.lead(1);
+  line.cut();
+  await until('the tab knows', () => tab.offline);
+  const subscription = tab.subscribe('demo:waiting', () => {}, { presence: true });
+  const [echo, store] = [tab.request('demo:echo', 7, { queue: 'wait' }), jobStore(tab, job.id)];
+  t.after(store.subscribe(() => {}));
+  await until('the hub has them', () => shared.queue.length >= 3);
+  line.lead(server.port);
+  assert.equal(await echo, 7);
+  await until('all is there', () => subscription.state === 'subscribed' && store.value.status);
+  assert.equal(store.value.error, null);
+});
+
+test('after a gap, a tab has the position in the new history', async (t) => {
+  const { line, crash } = await crashing(t);
+  const [{ tab, shared }, gaps] = [await startHub(line.url), []];
+  const subscription = tab.subscribe('demo:lost', () => {}, { onGap: () => gaps.push(subscription.position) });
+  await subscription.ready;
+  await crash();
+  await until('there is a gap', () => gaps.length);
+  assert.deepEqual(gaps, [shared.subscription('demo:lost').position]);
 });

@@ -68,6 +68,8 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
     private ordinal;
     /** Aborted when the session is lost: responses to the server's requests can no longer be delivered. */
     controller: AbortController;
+    /** Listeners of `recovered` or `gap` run, and the state `connected` follows at once. @private */
+    private isResuming;
     /** @type {Record<'text' | 'json' | 'binary', Set<(value: any) => void>>} */
     foreign: Record<"text" | "json" | "binary", Set<(value: any) => void>>;
     /** @private */

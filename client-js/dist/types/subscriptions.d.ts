@@ -164,6 +164,12 @@ export class Subscription {
     /** @param {any} result the server's response, in order with the publications @private */
     private subscribed;
     /**
+     * Goes on from a position, which publications that are still being handled no longer affect.
+     * @param {string | null} position
+     * @internal
+     */
+    restartAt(position: string | null): void;
+    /**
      * @param {any} result the server's report on the topic, if it was resumed
      * @param {boolean} isNewSession
      * @param {boolean} restarted

@@ -19,6 +19,13 @@ export class TabTopics {
         about?: any;
     }): Promise<any>;
     /**
+     * Makes a request that outlasts an outage. A tab would repeat its own only on its next connection to the worker.
+     * @param {string} method
+     * @param {unknown} payload
+     * @returns {Promise<any>}
+     */
+    request(method: string, payload: unknown): Promise<any>;
+    /**
      * @param {string} topic
      * @param {boolean} presence
      * @param {any} about

@@ -14,6 +14,7 @@ use serde_json::json;
 
 use super::caller::follower_of;
 use super::client_address::client_address;
+use super::follower::IndirectFollower;
 use super::handshake;
 use super::handshake_rejection::HandshakeRejection;
 use super::http_connections::HttpConnection;
@@ -131,7 +132,7 @@ pub(super) async fn negotiate(
         }
         None => EngineSocket::new(io, admit(gateway, request, address).await?),
     };
-    Ok((response, socket.via(via.map(|node| node.id)), address))
+    Ok((response, socket.via(via.map(|node| Box::new(IndirectFollower(node)) as _)), address))
 }
 
 /// Decides about the handshake of a client that sends and gets `{event, data}`.

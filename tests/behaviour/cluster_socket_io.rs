@@ -1,4 +1,4 @@
-//! Socket.IO clients of a follower that stops.
+//! Socket.IO clients of a follower that stops or is lost.
 
 use std::io::Write;
 use std::net::TcpStream;
@@ -6,9 +6,11 @@ use std::net::TcpStream;
 use helios::testing::MockWebSocket;
 use serde_json::{Value, json};
 
-use crate::cluster_follower_drain::{next_text, overlap_calls, start_with};
+use crate::cluster_follower_drain::{events_socket, next_text, overlap_calls, start_with};
 use crate::cluster_lease::send;
 use crate::cluster_nodes::Cluster;
+use crate::jobs::{ask, enqueue, held};
+use crate::wait::found;
 
 const POLLING: &str = "/socket.io/?EIO=4&transport=polling";
 
@@ -70,4 +72,39 @@ async fn a_long_poll_returns_and_ends_its_connection() {
     cluster.signal(follower, "-TERM");
     let response = std::io::read_to_string(poll).unwrap();
     assert!(response.contains("connection: close") && response.ends_with("\r\n6"), "{response}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn workers_keep_their_leases_when_their_follower_is_lost() {
+    let (mut cluster, [leader, follower], mut client) = start_with("jobs.everyone = true").await;
+    let mut socket = websocket(&cluster, follower, "").await;
+    next_text(&mut socket).await;
+    exchange(&mut socket, "40").await;
+    let work = |name| json!({ "worker": name, "types": [name], "concurrency": 1 });
+    let events = json!({ "event": "jobs:work", "data": work("events") }).to_string();
+    let mut workers = [
+        ("socket", socket, format!("42{}", json!(["jobs:work", work("socket")]))),
+        ("events", events_socket(&cluster, follower).await, events),
+    ];
+    let mut leases = Vec::new();
+    for (name, socket, request) in &mut workers {
+        enqueue(&mut client, name, json!({ "maxAttempts": 1 })).await;
+        let leased = exchange(socket, request).await;
+        let leased: Value = serde_json::from_str(leased.trim_start_matches("42")).unwrap();
+        leases.push((*name, held(leased.get(1).unwrap_or(&leased["data"]))));
+    }
+    cluster.kill(follower);
+    found("their sessions have ended", async || {
+        let listed = ask(&mut client, "sessions:list", json!({})).await;
+        (listed["sessions"].as_array().unwrap().len() == 1).then_some(())
+    })
+    .await;
+    let mut lost = Vec::new();
+    for (name, lease) in leases {
+        let again = json!({ "worker": name, "concurrency": 1, "held": [lease] });
+        let again = json!({ "event": "jobs:work", "data": again, "ack": 1 }).to_string();
+        let answer = exchange(&mut events_socket(&cluster, leader).await, &again).await;
+        lost.push((name, json_in(&answer)["data"]["lost"].take()));
+    }
+    assert_eq!(lost, [("socket", json!([])), ("events", json!([]))]);
 }

@@ -247,8 +247,12 @@ impl VirtualConnection {
         }
     }
 
-    /// Closes the connection as a peer does that leaves. Dropping it counts as a lost connection.
+    /// Closes the connection as a peer does that leaves. It counts as a lost connection if its
+    /// forwarder is lost, or if it is dropped instead.
     pub fn close(self) {
+        if self.link.is_forwarder_lost() {
+            return;
+        }
         self.link.close_with(NORMAL, "".into());
         while let NextWrite::Bytes(_) = self.link.next(0) {}
     }

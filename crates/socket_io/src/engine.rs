@@ -64,6 +64,8 @@ pub struct Engine {
     pub(super) was_probed: AtomicBool,
     /// Its WebSocket ends once all calls are answered.
     pub(super) is_draining: AtomicBool,
+    /// Its WebSocket has ended with the follower that forwarded it.
+    pub(super) has_lost_forwarder: AtomicBool,
 }
 
 impl Engine {
@@ -110,6 +112,7 @@ impl Engine {
             probe: Mutex::default(),
             was_probed: AtomicBool::new(false),
             is_draining: AtomicBool::new(false),
+            has_lost_forwarder: AtomicBool::new(false),
         });
         engine.send(EnginePacket::Open(hello.to_string()));
         actix_rt::spawn(heartbeat::beat(Arc::clone(&engine)));

@@ -1,13 +1,14 @@
 //! The handler of a WebSocket that carries packets of Engine.IO.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
 use super::server::{SocketIo, SocketIoHandshake};
 use protocol::CloseCode;
 use session::websocket::Opcode;
-use session::{ConnectionHandler, ConnectionSlot, Link};
+use session::{ConnectionHandler, ConnectionSlot, Forwarder, Link};
 
 /// Handles the messages of one WebSocket.
 #[derive(Debug)]
@@ -16,7 +17,7 @@ pub struct EngineSocket {
     link: Option<Arc<Link>>,
     /// Its place among the connections of the server, until it is the transport of one.
     slot: Option<ConnectionSlot>,
-    via: Option<u64>,
+    via: Option<Box<dyn Forwarder>>,
 }
 
 #[derive(Debug)]
@@ -42,9 +43,9 @@ impl EngineSocket {
         Self { role: Role::Probe(engine), link: None, slot, via: None }
     }
 
-    /// Notes the follower that forwards the socket, for [`SocketIo::announce_move`].
+    /// Notes the follower that forwards the socket, in case it stops or is lost.
     #[must_use]
-    pub fn via(self, via: Option<u64>) -> Self {
+    pub fn via(self, via: Option<Box<dyn Forwarder>>) -> Self {
         Self { via, ..self }
     }
 
@@ -60,7 +61,7 @@ impl EngineSocket {
                 if !engine.complete_upgrade(link) {
                     return link.close(CloseCode::Policy, "the connection has ended");
                 }
-                engine.state.lock().via = self.via;
+                engine.state.lock().via = self.via.as_deref().map(Forwarder::node);
                 (self.role, self.slot) = (Role::Transport(Arc::clone(engine)), None);
                 true
             }
@@ -79,7 +80,7 @@ impl ConnectionHandler for EngineSocket {
             Role::New(io, handshake) => {
                 if let Some(handshake) = handshake.take() {
                     let engine = io.open(*handshake, Some(Arc::clone(link)));
-                    engine.state.lock().via = self.via;
+                    engine.state.lock().via = self.via.as_deref().map(Forwarder::node);
                     self.role = Role::Transport(engine);
                 }
             }
@@ -113,7 +114,11 @@ impl ConnectionHandler for EngineSocket {
 
     fn closed(&mut self, _: u16) {
         match &self.role {
-            Role::Transport(engine) => engine.end(None),
+            Role::Transport(engine) => {
+                let is_lost = self.via.as_deref().is_some_and(Forwarder::is_lost);
+                engine.has_lost_forwarder.store(is_lost, Ordering::Relaxed);
+                engine.end(None);
+            }
             Role::Probe(engine) => {
                 if let Some(link) = &self.link {
                     engine.cancel_upgrade(link);

@@ -66,6 +66,11 @@ impl Link {
         self.state.lock().forwarder.as_deref().map(Forwarder::node)
     }
 
+    /// Whether the connection is about to end, because the node that forwards it is lost.
+    pub(crate) fn is_forwarder_lost(&self) -> bool {
+        self.state.lock().forwarder.as_deref().is_some_and(Forwarder::is_lost)
+    }
+
     /// Whether the connection has ended with the node that forwarded it.
     pub(crate) fn has_lost_forwarder(&self) -> bool {
         matches!(&self.state.lock().closing, CloseState::Gone { code: 1006, reason } if reason == FORWARDER_LOST)

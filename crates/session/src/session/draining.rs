@@ -62,7 +62,9 @@ impl Session {
         self.extensions().with(|draining: &mut Draining| *draining = Draining::default());
     }
 
-    pub(crate) fn mark_sent_away(&self) {
+    /// Notes that the node that forwards its connection stops or is lost. Its client comes back,
+    /// so its leases and methods wait for it even if the session ends.
+    pub fn mark_sent_away(&self) {
         self.extensions().with(|draining: &mut Draining| draining.sent_away = !self.is_resumable());
         self.extensions().with(|LostNodes(count)| *count += 1);
     }

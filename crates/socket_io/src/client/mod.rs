@@ -134,11 +134,10 @@ impl NamespaceClient {
                     Some(ClientEvent::Seen(time)) => self.to.missed.events.lock().forget_until(time),
                     Some(ClientEvent::Disconnect) => break connection.close(),
                     Some(ClientEvent::Drain(part)) => self.drain = connection.drain().map(|it| part.start(it)),
-                    None if self.to.private_id.is_some() && self.to.connected && !self.has_left() => {
-                        self.slot = self.to.engine.take().and_then(|engine| engine.slot.lock().take());
-                        patience = Some(Instant::now() + self.io.options().recovery.get());
-                    }
-                    None => break,
+                    None => match self.lose_connection(&connection) {
+                        true => patience = Some(Instant::now() + self.io.options().recovery.get()),
+                        false => break,
+                    },
                 },
                 Some(back) = self.returns.receive() => match self.accept(back, &connection) {
                     true => patience = None,
@@ -165,10 +164,6 @@ impl NamespaceClient {
             }
             None => {}
         }
-    }
-
-    fn has_left(&self) -> bool {
-        self.to.engine.as_ref().is_some_and(|engine| engine.has_left())
     }
 
     /// Tells the client that it is connected.

@@ -1,6 +1,7 @@
 //! Connection state recovery: a client comes back to its session with its private id.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use super::NamespaceClient;
 use crate::connect::ResumedClient;
@@ -9,6 +10,21 @@ use identity::Principal;
 use session::{Session, VirtualConnection};
 
 impl NamespaceClient {
+    /// Handles the end of the connection. Returns whether the session waits for its client.
+    pub(super) fn lose_connection(&mut self, connection: &VirtualConnection) -> bool {
+        let (Some(engine), Some(session)) = (&self.to.engine, connection.owner().upgrade()) else {
+            return false;
+        };
+        if engine.has_lost_forwarder.load(Ordering::Relaxed) {
+            session.mark_sent_away();
+        }
+        if self.to.private_id.is_none() || !self.to.connected || engine.has_left() {
+            return false;
+        }
+        self.slot = self.to.engine.take().and_then(|engine| engine.slot.lock().take());
+        true
+    }
+
     /// Resumes the connection of a client, and sends the events that it has missed. Returns `false`
     /// if too much is gone, or it is not the owner: then it begins anew.
     pub(super) fn accept(&mut self, back: ResumedClient, connection: &VirtualConnection) -> bool {

@@ -319,6 +319,25 @@ test('the recovery of a session', { timeout: 120_000 }, async (t) => {
     assert.ok(Date.now() - started < 5_000);
   });
 
+  await t.test('lets the calls of a provider wait for it', async (t) => {
+    const { token } = await login();
+    const caller = await recoverable(t, token);
+    const provider = (await recoverable(t, token)).on('shop:buy', (answer) => answer('bought'));
+    await provider.emitWithAck('services:provide', { methods: [{ name: 'shop:buy' }] });
+    provider.io.reconnection(false);
+    provider.io.engine.transport.ws.terminate();
+    await once(provider, 'disconnect');
+    const answers = [];
+    // A call is lost until the server has noticed the end of the connection.
+    await until('a call waits', async () => {
+      caller.emit('shop:buy', (answer) => answers.push(answer));
+      return (await caller.emitWithAck('services:list')).services[0].waiting > 0;
+    });
+    assert.ok((await connected(provider.connect())).recovered);
+    await until('it is answered', () => answers.includes('bought'));
+    assert.equal((await provider.emitWithAck('auth:me')).username, 'root');
+  });
+
   await t.test('disconnects the previous socket', async (t) => {
     const socket = await recoverable(t);
     await connect(t, server, { auth: { pid: socket._pid } });

@@ -58,6 +58,15 @@ impl Session {
         }
     }
 
+    /// Notes that the client is absent or back, in a protocol that keeps the session connected
+    /// meanwhile. As in a drain, its long polls return, and calls of its methods wait for it.
+    pub fn set_absent(&self, is_absent: bool) {
+        self.link().inspect(|link| link.set_refusing(is_absent));
+        if !is_absent {
+            self.forget_drain();
+        }
+    }
+
     pub(super) fn forget_drain(&self) {
         self.extensions().with(|draining: &mut Draining| *draining = Draining::default());
     }

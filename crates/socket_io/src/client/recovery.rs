@@ -22,6 +22,7 @@ impl NamespaceClient {
             return false;
         }
         self.slot = self.to.engine.take().and_then(|engine| engine.slot.lock().take());
+        session.set_absent(true);
         true
     }
 
@@ -42,6 +43,7 @@ impl NamespaceClient {
         };
         self.had_credentials |= back.claimant.name().is_some();
         adopt_newer_token(&session, back.claimant);
+        session.set_absent(false);
         drop(back.accepted.send(Ok(())));
         (self.slot, self.drain) = (None, None);
         let events = std::mem::replace(&mut self.events, back.events);

@@ -427,6 +427,28 @@ test('clients are not refused for good while the method that admits them has no 
   assert.equal((await once(socket.disconnect().connect(), 'exception')).code, 'PERMISSION_DENIED');
 });
 
+test('a namespace waits for its turn under connections.per_second', async (t) => {
+  const server = await startServer(['serve'], { HELIOS__CONNECTIONS__PER_SECOND: '1', HELIOS__SOCKET_IO__NAMESPACES: '["/", "/a", "/b"]' });
+  t.after(() => server.stop());
+  const { io: manager } = await connect(t, server, { transports: ['websocket'] });
+  const sockets = ['/a', '/b'].map((name) => manager.socket(name));
+  t.after(() => sockets.forEach((socket) => socket.close()));
+  await Promise.all(sockets.map(connected));
+});
+
+test('a namespace is refused if its login ends while it waits for its turn', async (t) => {
+  const server = await startServer(['serve'], { ...ADMIN, HELIOS__CONNECTIONS__PER_SECOND: '1', HELIOS__SOCKET_IO__NAMESPACES: '["/", "/a"]' });
+  t.after(() => server.stop());
+  const { token } = await post(server, 'auth/login', ROOT);
+  const first = await connect(t, server, { auth: { token }, transports: ['websocket'] });
+  const second = first.io.socket('/a', { auth: { token } });
+  t.after(() => second.close());
+  let isLoggedOut = false;
+  first.emit('auth:logout', () => (isLoggedOut = true));
+  // On a slow machine, its turn may come before the logout.
+  await connected(second).then(() => assert.ok(!isLoggedOut), ({ data }) => assert.equal(data.code, 'UNAUTHENTICATED'));
+});
+
 test('a subscription is not retried after the client has unsubscribed', { timeout: 60_000 }, async (t) => {
   const server = await startServer(['serve'], {
     ...ADMIN,

@@ -246,10 +246,9 @@ async fn a_socket_io_client_that_connects_again_and_again_is_admitted_each_time(
     let opened: Value = serde_json::from_str(&crate::http::get(&server, path).await.2[1..]).unwrap();
     let path = format!("{path}&sid={}", opened["sid"].as_str().unwrap());
     let post = crate::http::agent().post(format!("{}{path}", server.http_url()));
-    assert_eq!(post.send(["40\x1e41"; 300].join("\x1e")).unwrap().status(), 200);
-    let sessions = || server.connection_metrics().connections_opened.get();
-    let is_refused = async || crate::http::get(&server, &path).await.2.contains("TOO_MANY_CONNECTIONS");
-    crate::wait::found("it is refused", async || (sessions() >= 100 || is_refused().await).then_some(()))
-        .await;
-    assert!(sessions() < 100);
+    let packets = "40\x1e41\x1e".repeat(300) + "40\x1e421[\"system:ping\"]";
+    assert_eq!(post.send(packets).unwrap().status(), 200);
+    let is_answered = async || crate::http::get(&server, &path).await.2.contains("431[").then_some(());
+    crate::wait::found("the last one has had its turn", is_answered).await;
+    assert!(server.connection_metrics().connections_opened.get() < 100);
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
@@ -12,10 +12,10 @@ use super::draining::NamespaceDrain;
 use super::engine::Engine;
 use super::engine_packet::EnginePacket;
 use super::packet::{Packet, PacketKind, WaitingPacket};
-use base::network;
+use base::{Random, network};
 use identity::{AccountError, Principal, is_access_token};
 use protocol::Dialect;
-use session::{ConnectionSession, Mailbox, Unread, VirtualConnection};
+use session::{AdmissionError, ConnectionSession, ConnectionSlot, Mailbox, Unread, VirtualConnection};
 
 /// What a client does in its namespace.
 #[derive(Debug)]
@@ -48,6 +48,9 @@ pub(super) struct ResumedClient {
 /// The start of API keys.
 const API_KEY: &str = "hk_";
 
+/// The clients that wait for admission try again at random times within this window.
+const ADMISSION_JITTER: Duration = Duration::from_secs(1);
+
 /// Connects a client to a namespace, or refuses it. The first one has the place of the connection.
 /// Its `auth` counts as unread until then, so that a client cannot start any number of these tasks.
 pub(super) async fn connect(
@@ -69,9 +72,12 @@ pub(super) async fn connect(
         engine.send(EnginePacket::Text(packet.to_text()));
     };
     let Some(events) = resume(&engine, &namespace, &auth, events).await else { return };
-    match open(&engine, is_first, &auth).await {
+    // A drain would wait for it. The client asks again on its next connection.
+    let is_wanted = || engine.has_client(&namespace, &own) && !engine.is_draining.load(Ordering::Relaxed);
+    match open(&engine, is_first, &auth, is_wanted).await {
         // A task of its own takes less memory than the rest of this one.
-        Ok(connection) => NamespaceClient::start(&engine, &namespace, connection, &auth, events),
+        Ok(Some(connection)) => NamespaceClient::start(&engine, &namespace, connection, &auth, events),
+        Ok(None) => engine.leave(&namespace, &own),
         // After a refusal, the client would not try the next server.
         Err(error) if error["data"]["code"] == "SERVER_DRAINING" => {
             engine.end(Some(EnginePacket::Close(String::new())));
@@ -116,22 +122,49 @@ fn authenticate(engine: &Engine, auth: &Value) -> Result<Principal, AccountError
     }
 }
 
-/// Opens the session of a client.
-async fn open(engine: &Engine, is_first: bool, auth: &Value) -> Result<VirtualConnection, Value> {
-    let refused = |code: &str, text: String| json!({ "message": text, "data": { "code": code } });
+/// Opens the session of a client. Returns `None` if it has left while it waited for its turn.
+async fn open(
+    engine: &Engine,
+    is_first: bool,
+    auth: &Value,
+    is_wanted: impl Fn() -> bool,
+) -> Result<Option<VirtualConnection>, Value> {
     let (starlings, shared) = (engine.io.starlings(), engine.io.shared());
-    let principal =
-        authenticate(engine, auth).map_err(|error| refused("UNAUTHENTICATED", error.to_string()))?;
     let slot = match is_first {
         true => None,
-        false => {
-            let admitted = starlings.admit(engine.address.map(network)).await;
-            let admitted =
-                admitted.map_err(|_| refused("SERVER_DRAINING", "the server is stopping".into()))?;
-            Some(admitted.map_err(|error| refused("TOO_MANY_CONNECTIONS", error.to_string()))?)
-        }
+        false => match admit(engine, is_wanted).await? {
+            None => return Ok(None),
+            slot => slot,
+        },
     };
+    // Only now, because a login may end during the wait.
+    let principal = authenticate(engine, auth).map_err(|error| refusal("UNAUTHENTICATED", &error))?;
     let opened = starlings.new_session(Dialect::LEGACY, principal);
     let handler = ConnectionSession::new(opened, starlings.clone(), slot);
-    Ok(VirtualConnection::open(handler, engine.address, shared))
+    Ok(Some(VirtualConnection::open(handler, engine.address, shared)))
+}
+
+/// Gets a place among the connections. It waits for `connections.per_second` as long as `is_wanted`
+/// returns true, because a client never tries again after a refusal.
+async fn admit(engine: &Engine, is_wanted: impl Fn() -> bool) -> Result<Option<ConnectionSlot>, Value> {
+    loop {
+        let admitted = engine.io.starlings().admit(engine.address.map(network)).await;
+        match admitted.map_err(|error| refusal("SERVER_DRAINING", &error))? {
+            Ok(slot) => return Ok(Some(slot)),
+            Err(AdmissionError::Rate { retry_after_ms }) if is_wanted() => {
+                let jitter = Random::from_system().up_to(ADMISSION_JITTER);
+                tokio::time::sleep(Duration::from_millis(retry_after_ms) + jitter).await;
+            }
+            Err(AdmissionError::Rate { .. }) => {}
+            Err(error) => return Err(refusal("TOO_MANY_CONNECTIONS", &error)),
+        }
+        if !is_wanted() {
+            return Ok(None);
+        }
+    }
+}
+
+/// The data of a `connect_error`.
+fn refusal(code: &str, error: &dyn std::error::Error) -> Value {
+    json!({ "message": error.to_string(), "data": { "code": code } })
 }

@@ -96,6 +96,11 @@ impl Engine {
         }
     }
 
+    /// Whether the client with these events has neither left its namespace nor lost its connection.
+    pub(super) fn has_client(&self, namespace: &str, events: &ClientEvents) -> bool {
+        self.namespaces.lock().get(namespace).is_some_and(|now| Arc::ptr_eq(now, events))
+    }
+
     /// Forgets a namespace that the client is no longer connected to, unless it has connected
     /// again.
     pub(super) fn leave(&self, namespace: &str, events: &ClientEvents) {

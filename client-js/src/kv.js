@@ -262,7 +262,12 @@ export class KeyWatch {
 
   /** @param {number | null} number */
   unwatch(number) {
-    if (number !== null && this.client.state !== 'disconnected') this.client.request('kv:unwatch', { watch: number }, { idempotent: true, timeout: 0 }).catch(() => {});
+    if (number === null) return;
+    const { client, registration: { session } } = this;
+    // A session keeps its watches while its client is away. In another session, the number may be that of another watch.
+    const later = () => client.events.once('connected').then((now) => void (session && now.session === session && this.unwatch(number)));
+    if (client.state === 'disconnected') later();
+    else client.request('kv:unwatch', { watch: number }, { idempotent: true, timeout: 0 }).catch(later);
   }
 
   /**

@@ -261,3 +261,17 @@ test('an existing client is told where its watch has ended if its replay buffer 
   await until('it has all', () => keys.includes('full:3'));
   assert.deepEqual(keys, ['full:0', 'full:1', 'full:2', 'full:3']);
 });
+
+test('a watch that ends while its client is away is ended on the server when it is back', async () => {
+  for (const options of [{ queue: 'fail' }, { reconnect: false }]) {
+    const { line, client } = await wired(options);
+    const watch = new KeyValue(client).watchKey('away');
+    await watch.ready;
+    line.cut();
+    await client.events.once('disconnected');
+    watch.end();
+    await client.connect();
+    await Promise.all(Array.from({ length: 99 }, () => client.request('kv:watch', { key: 'other' })));
+    await until('there is room for the last one', () => client.request('kv:watch', { key: 'other' }).catch(() => false));
+  }
+});

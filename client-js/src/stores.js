@@ -10,6 +10,12 @@ const HISTORY = 100;
 const RETRY_MS = 2000;
 const RETRY_MAX_MS = 60_000;
 
+/** Errors of a method that decides about access and has given no verdict, besides the retryable ones. */
+const NO_VERDICT = ['REQUEST_INTERRUPTED', 'METHOD_NOT_FOUND'];
+
+/** Whether the client may not see a value. What was loaded before may be that of an account that has logged out. */
+const isDenied = (/** @type {any} */ error) => ['PERMISSION_DENIED', 'UNAUTHENTICATED'].includes(error.code);
+
 /** @typedef {import('./index.js').Starling} Starling */
 
 /**
@@ -37,7 +43,7 @@ export const topicStore = (client, topic) => shared(client, `topic ${topic}`, ()
 export const keyStore = (client, key) => shared(client, `key ${key}`, () => new KeyStore(client, key));
 
 /**
- * Follows a job.
+ * Follows a job. The client stays subscribed to its events until it ends.
  * @param {Starling} client
  * @param {string} id
  * @returns {Store<JobState>}
@@ -93,7 +99,7 @@ export class Store {
     this.listeners = new Set();
     /** @type {(() => void) | null} */
     this.stop = null;
-    /** It could not be followed. The next connection tries again. */
+    /** It could not be followed. The next connection, or a change of permissions, tries again. */
     this.failed = false;
     /** Consecutive temporary errors. */
     this.failures = 0;
@@ -137,13 +143,15 @@ export class Store {
       end();
       end = begin();
     };
+    const retry = () => this.failed && this.restart();
     const off = [
       // Another account may see other things.
       client.events.on('account', () => {
         this.show(this.initial);
         this.restart();
       }),
-      client.events.on('connected', () => this.failed && this.restart()),
+      client.events.on('connected', retry),
+      client.on('auth:changed', retry),
     ];
     return () => {
       for (const remove of off) remove();
@@ -157,7 +165,7 @@ export class Store {
    * @returns {ReturnType<typeof setTimeout> | undefined}
    */
   retryAfter(error) {
-    if (!error.retryable || this.client.state !== 'connected') return;
+    if (!(error.retryable || NO_VERDICT.includes(error.code)) || this.client.state !== 'connected') return;
     const delay = Math.min(RETRY_MAX_MS, RETRY_MS * 2 ** this.failures);
     this.failures += 1;
     return setTimeout(this.restart, delay * (1 + this.client.options.random()));
@@ -165,6 +173,8 @@ export class Store {
 
   /** @param {Value} value */
   show(value) {
+    // A store that is not followed does not hear of a logout.
+    if (!this.stop) return;
     this.value = value;
     for (const listener of [...this.listeners]) listener(value);
   }
@@ -203,7 +213,7 @@ class TopicStore extends Store {
     const fail = (/** @type {Error} */ error) => {
       if (ended) return;
       this.failed = true;
-      this.show({ ...this.value, error });
+      this.show({ ...(isDenied(error) ? this.initial : this.value), error });
     };
     client.request('topic:history', { topic, limit: HISTORY }, { idempotent: true, timeout: 0 }).then((/** @type {any} */ history) => {
       if (ended) return;
@@ -270,6 +280,10 @@ export class KeyStore extends Store {
     watch.on('end', (error) => {
       if (!error) return;
       this.failed = true;
+      if (isDenied(error)) {
+        watch.entries.clear();
+        this.showStored();
+      }
       // Such as the limit of watches, while those of the previous page are still ending.
       retry = this.retryAfter(error);
     });
@@ -327,18 +341,29 @@ class JobStore extends Store {
     const fail = (/** @type {Error} */ error) => {
       // A JobError is the outcome of the job, so the next connection need not try again.
       this.failed = error.name !== 'JobError';
-      show({ error });
+      show({ ...(isDenied(error) && this.initial), error });
     };
     if (this.value.error) show({ error: null });
     /** Events may be newer than the loaded job. @type {Partial<JobState>} */
     const latest = {};
     const update = (/** @type {Partial<JobState>} */ changes) => show(Object.assign(latest, changes));
     const off = [job.on('status', (status) => update({ status })), job.on('progress', (progress) => update({ progress }))];
-    // Others may have followed the job before: then its events so far are gone. After an outage, it reloads by itself.
-    job.load().then(({ status, progress }) => show({ status, progress, ...latest }), (error) => error.retryable || fail(error));
+    /** @type {ReturnType<typeof setTimeout> | undefined} */
+    let retry;
+    // Others may have followed the job before: then its events so far are gone.
+    job.load().then(({ status, progress }) => {
+      this.failures = 0;
+      show({ status, progress, ...latest });
+    }, (error) => {
+      if (ended) return;
+      if (!error.retryable) return fail(error);
+      this.failed = true;
+      retry = this.retryAfter(error);
+    });
     job.result().then((result) => show({ result }), fail);
     return () => {
       ended = true;
+      clearTimeout(retry);
       for (const remove of off) remove();
     };
   }

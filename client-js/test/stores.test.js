@@ -180,7 +180,7 @@ test('the operations of a universe go on after a resume, with those in between',
   assert.deepEqual([first, second], [[], ['update', 'commit']]);
 });
 
-for (const code of ['METHOD_BUSY', 'RATE_LIMIT_EXCEEDED']) {
+for (const code of ['METHOD_BUSY', 'RATE_LIMIT_EXCEEDED', 'REQUEST_INTERRUPTED', 'METHOD_NOT_FOUND']) {
   test(`a topic store asks again for a history after ${code}`, async (t) => {
     const fake = new FakeServer();
     const { position } = fake.publish('news:a', 1);
@@ -237,4 +237,56 @@ test('a key store of a client without a session shows the values of a server tha
   line.lead(empty.port);
   line.cut();
   await eventually('it has the new value', () => store.value === 'new');
+});
+
+test('a key store that nobody follows keeps no value for the next user', async () => {
+  const store = keyStore(client, 'draft');
+  const off = store.subscribe(() => {});
+  await store.set('first');
+  await eventually('the watch has it', () => store.watch.entries.has('draft'));
+  off();
+  await eventually('it has stopped', () => store.watch.ended);
+  await store.set('secret');
+  assert.equal(store.value, undefined);
+});
+
+test('stores show nothing while a permission is missing, and go on when it is back', async (t) => {
+  const own = await startServer(['serve'], {
+    HELIOS_ADMIN_USER: 'root',
+    HELIOS_ADMIN_PASSWORD: 'root password',
+    HELIOS__AUTH__BCRYPT_COST: '4',
+    HELIOS__TOPICS__NAMESPACES__STAFF__SUBSCRIBE: 'permission',
+    HELIOS__TOPICS__NAMESPACES__STAFF__PUBLISH: 'users',
+  });
+  t.after(() => own.stop());
+  const [root, ann] = [await connected({}, own.url), await connected({}, own.url)];
+  await root.account.login('root', 'root password');
+  await ann.account.register('ann', 'correct horse');
+  await ann.account.login('ann', 'correct horse');
+  await root.request('users:assignRole', { user: 'ann', role: 'admin' });
+  await root.request('kv:set', { key: 'plan', value: 1 });
+  await root.publish('staff:news', 1);
+  const [key, topic] = [keyStore(ann, 'plan'), topicStore(ann, 'staff:news')];
+  for (const store of [key, topic]) t.after(store.subscribe(() => {}));
+  const isShown = () => key.value === 1 && topic.value.publications.length === 1 && ann.subscription('staff:news')?.state === 'subscribed';
+  await eventually('both are shown', isShown);
+  for (const role of ['admin', 'user']) await root.request('users:unassignRole', { user: 'ann', role });
+  await root.request('kv:set', { key: 'plan', value: 1 });
+  await eventually('both are gone', () => key.value === undefined && topic.value.error && !topic.value.publications.length);
+  await root.request('users:assignRole', { user: 'ann', role: 'admin' });
+  await eventually('both are back', isShown);
+});
+
+test('a job store that begins in a long outage has the job after it', async (t) => {
+  const { line, client: reader } = await wired({ timeout: 500 });
+  const job = await reader.jobs.enqueue('stores.waits');
+  await new Promise((resolve) => job.on('status', resolve));
+  line.lead(1);
+  line.cut();
+  await reader.events.once('disconnected');
+  const store = jobStore(reader, job.id);
+  t.after(store.subscribe(() => {}));
+  await assert.rejects(reader.request('system:ping'), { code: 'REQUEST_TIMEOUT' });
+  line.lead(server.port);
+  await eventually('it has the status', () => store.value.status === 'PENDING');
 });

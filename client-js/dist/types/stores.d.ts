@@ -19,7 +19,7 @@ export class Store<Value> {
     listeners: Set<(value: Value) => void>;
     /** @type {(() => void) | null} */
     stop: (() => void) | null;
-    /** It could not be followed. The next connection tries again. */
+    /** It could not be followed. The next connection, or a change of permissions, tries again. */
     failed: boolean;
     /** Consecutive temporary errors. */
     failures: number;

@@ -124,6 +124,13 @@ test('an optimistic change is shown at once and taken back if it fails', async (
   assert.equal(likes.value, 11);
 });
 
+test('an optimistic change that throws is not kept', async () => {
+  const list = new Optimistic(null);
+  await assert.rejects(list.apply((items) => [...items, 1], assert.fail), TypeError);
+  list.confirm([7]);
+  assert.deepEqual(list.value, [7]);
+});
+
 test('a universe branches, merges and tells what happens to it', async () => {
   const universes = new Universes(client);
   const plan = await universes.create({ board: { a1: 'rook' } }, { name: 'plan' });

@@ -2,11 +2,14 @@
  * A value with changes that the server has not confirmed yet.
  *
  * ```js
- * const likes = new Optimistic(0);
- * likes.subscribe((count) => show(count));
- * await likes.apply((count) => count + 1, () => client.request('post:like', { id }));
- * client.subscribe('post:likes', (count) => likes.confirm(count));
+ * const likes = new Optimistic([]);
+ * likes.subscribe((users) => show(users.length));
+ * client.subscribe('post:likes', (users) => likes.confirm(users));
+ * await likes.apply((users) => [...new Set([...users, me])], () => client.request('post:like', { id }));
  * ```
+ *
+ * Changes should be idempotent, like this one. A publication can arrive before the answer, and the change is then applied to
+ * a value that has it already: `count + 1` would show one too many until the answer comes.
  * @template Value
  */
 export class Optimistic<Value> {

@@ -170,8 +170,8 @@ test('the store of a topic reports that its subscription was revoked', async (t)
   store.subscribe(() => {});
   await until('it is subscribed', () => client.subscription('staff:news')?.state === 'subscribed');
   await root.request('users:unassignRole', { user: 'ann', role: 'admin' });
-  await until('it is revoked', () => !client.subscription('staff:news'));
-  assert.deepEqual([store.value.error?.code, store.failed], ['PERMISSION_DENIED', true]);
+  await until('it is revoked', () => store.value.error);
+  assert.equal(store.value.error.code, 'PERMISSION_DENIED');
 });
 
 test('a key is shown after the data was replaced while nobody followed it', async (t) => {

@@ -83,6 +83,20 @@ function shared(client, name, create) {
 }
 
 /**
+ * Calls a listener when the client has connected, unless it has resumed its session.
+ * @param {Starling} client
+ * @param {() => void} listener
+ * @returns {() => void} removes the listener
+ */
+function onNewSession(client, listener) {
+  let known = client.hello?.session;
+  return client.events.on('connected', ({ session }) => {
+    if (session !== known) listener();
+    known = session ?? undefined;
+  });
+}
+
+/**
  * A value from the server. It is followed while somebody has subscribed to it.
  * @template Value
  */
@@ -146,10 +160,7 @@ export class Store {
     const retry = () => this.failed && this.restart();
     const off = [
       // Another account may see other things.
-      client.events.on('account', () => {
-        this.show(this.initial);
-        this.restart();
-      }),
+      client.events.on('account', () => this.reset()),
       client.events.on('connected', retry),
       client.on('auth:changed', retry),
     ];
@@ -157,6 +168,12 @@ export class Store {
       for (const remove of off) remove();
       end();
     };
+  }
+
+  /** Forgets the value, and loads it again. */
+  reset() {
+    this.show(this.initial);
+    this.restart();
   }
 
   /**
@@ -287,12 +304,8 @@ export class KeyStore extends Store {
       // Such as the limit of watches, while those of the previous page are still ending.
       retry = this.retryAfter(error);
     });
-    let known = client.hello?.session;
     // A server that has lost the session may have lost its data too: versions begin again.
-    const off = client.events.on('connected', ({ session }) => {
-      if (session !== known) this.version = 0;
-      known = session ?? undefined;
-    });
+    const off = onNewSession(client, () => (this.version = 0));
     return () => {
       clearTimeout(retry);
       off();
@@ -347,7 +360,12 @@ class JobStore extends Store {
     /** Events may be newer than the loaded job. @type {Partial<JobState>} */
     const latest = {};
     const update = (/** @type {Partial<JobState>} */ changes) => show(Object.assign(latest, changes));
-    const off = [job.on('status', (status) => update({ status })), job.on('progress', (progress) => update({ progress }))];
+    const off = [
+      job.on('status', (status) => update({ status })),
+      job.on('progress', (progress) => update({ progress })),
+      // After a refused logout, the previous session was still that of the user. Nothing else loads an ended job again.
+      onNewSession(client, () => this.value.status && !client.account.user && this.reset()),
+    ];
     /** @type {ReturnType<typeof setTimeout> | undefined} */
     let retry;
     // Others may have followed the job before: then its events so far are gone.

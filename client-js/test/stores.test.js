@@ -284,10 +284,29 @@ test('stores show nothing while a permission is missing, and go on when it is ba
   await eventually('both are back', isShown);
 });
 
+test('a job store forgets the job of a former user whose logout was refused', async (t) => {
+  const own = await startServer(['serve'], { HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password', HELIOS__AUTH__BCRYPT_COST: '4' });
+  t.after(() => own.stop());
+  const root = await connected({}, own.url);
+  await root.account.login('root', 'root password');
+  const job = await root.jobs.enqueue('report');
+  await job.cancel();
+  const store = jobStore(root, job.id);
+  t.after(store.subscribe(() => {}));
+  const isShown = () => store.value.status === 'CANCELLED' && store.value.error?.code === 'JOB_FAILED';
+  await eventually('it is shown', isShown);
+  // The refusal arrives after the job, which the store loads again.
+  const refuse = () => Promise.resolve().then(() => eventually('it is loaded again', isShown)).then(() => Promise.reject(new Error('refused')));
+  t.mock.method(root, 'request', refuse, { times: 1 });
+  await assert.rejects(root.account.logout(), /refused/);
+  await eventually('it is forgotten', () => store.value.status === null && store.value.error?.code === 'PERMISSION_DENIED');
+});
+
 test('a job store that begins in a long outage has the job after it', async (t) => {
-  const { line, client: reader } = await wired({ timeout: 500 });
+  const { line, client: reader } = await wired();
   const job = await reader.jobs.enqueue('stores.waits');
   await new Promise((resolve) => job.on('status', resolve));
+  reader.options.timeout = 500;
   line.lead(1);
   line.cut();
   await reader.events.once('disconnected');

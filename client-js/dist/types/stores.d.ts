@@ -32,6 +32,8 @@ export class Store<Value> {
      */
     subscribe(listener: (value: Value) => void): () => void;
     start(): () => void;
+    /** Forgets the value, and loads it again. */
+    reset(): void;
     /**
      * Restarts later if the error is temporary: no reconnect may follow.
      * @param {any} error

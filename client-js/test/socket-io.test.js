@@ -243,6 +243,10 @@ test('the recovery of a session', { timeout: 120_000 }, async (t) => {
     socket.io.engine.transport.ws.terminate();
     return connected(socket);
   }
+  function stayAway(socket) {
+    socket.io.reconnection(false).engine.transport.ws.terminate();
+    return once(socket, 'disconnect');
+  }
 
   await t.test('is not for another user, another login, an API key or a guest', async (t) => {
     const { token } = await login();
@@ -324,9 +328,7 @@ test('the recovery of a session', { timeout: 120_000 }, async (t) => {
     const caller = await recoverable(t, token);
     const provider = (await recoverable(t, token)).on('shop:buy', (answer) => answer('bought'));
     await provider.emitWithAck('services:provide', { methods: [{ name: 'shop:buy' }] });
-    provider.io.reconnection(false);
-    provider.io.engine.transport.ws.terminate();
-    await once(provider, 'disconnect');
+    await stayAway(provider);
     const answers = [];
     // A call is lost until the server has noticed the end of the connection.
     await until('a call waits', async () => {
@@ -336,6 +338,31 @@ test('the recovery of a session', { timeout: 120_000 }, async (t) => {
     assert.ok((await connected(provider.connect())).recovered);
     await until('it is answered', () => answers.includes('bought'));
     assert.equal((await provider.emitWithAck('auth:me')).username, 'root');
+  });
+
+  await t.test('does not hold up a call that another provider can answer', async (t) => {
+    const { token } = await login();
+    const [caller, gone, other] = [await recoverable(t, token), await recoverable(t, token), await recoverable(t, token)];
+    const provide = (socket) => socket.emitWithAck('services:provide', { methods: [{ name: 'stock:count', idempotent: true }] });
+    await provide(gone);
+    const [called, answer] = [once(gone, 'stock:count'), caller.emitWithAck('stock:count')];
+    await called;
+    await provide(other.on('stock:count', (answer) => answer(7)));
+    await stayAway(gone);
+    assert.equal(await answer, 7);
+  });
+
+  await t.test('leases jobs to a worker only while it is connected', async (t) => {
+    const { token } = await login();
+    const [owner, worker, leases] = [await recoverable(t, token), await recoverable(t, token), []];
+    await worker.on('jobs:lease', ({ id }) => leases.push(id)).emitWithAck('jobs:work', { worker: 'absent', types: ['mail'], concurrency: 2 });
+    await stayAway(worker);
+    await until('it is noticed', async () => (await owner.emitWithAck('jobs:stats', {})).workers[0].away);
+    const enqueue = async () => (await owner.emitWithAck('jobs:enqueue', { type: 'mail' })).id;
+    const [first, second] = [await enqueue(), await enqueue()];
+    assert.equal((await owner.emitWithAck('jobs:lease', { worker: 'other', types: ['mail'] })).jobs[0].id, first);
+    assert.ok((await connected(worker.connect())).recovered);
+    await until('it has the other job', () => leases.includes(second));
   });
 
   await t.test('disconnects the previous socket', async (t) => {
@@ -443,10 +470,11 @@ test('a namespace is refused if its login ends while it waits for its turn', asy
   const first = await connect(t, server, { auth: { token }, transports: ['websocket'] });
   const second = first.io.socket('/a', { auth: { token } });
   t.after(() => second.close());
-  let isLoggedOut = false;
-  first.emit('auth:logout', () => (isLoggedOut = true));
+  const order = [];
+  second.once('connect', () => order.push('connect'));
+  first.emit('auth:logout', () => order.push('logout'));
   // On a slow machine, its turn may come before the logout.
-  await connected(second).then(() => assert.ok(!isLoggedOut), ({ data }) => assert.equal(data.code, 'UNAUTHENTICATED'));
+  await connected(second).then(() => assert.equal(order[0], 'connect'), ({ data }) => assert.equal(data.code, 'UNAUTHENTICATED'));
 });
 
 test('a subscription is not retried after the client has unsubscribed', { timeout: 60_000 }, async (t) => {

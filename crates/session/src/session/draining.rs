@@ -1,5 +1,7 @@
 //! A session on a server, or behind a node, that stops.
 
+use tokio::sync::watch;
+
 use super::state::SessionState;
 use super::{ConnectionEpoch, Session};
 use crate::dispatch::Peer;
@@ -59,9 +61,15 @@ impl Session {
     }
 
     /// Notes that the client is absent or back, in a protocol that keeps the session connected
-    /// meanwhile. As in a drain, its long polls return, and calls of its methods wait for it.
+    /// meanwhile. As in a drain, its long polls return, and calls of its methods wait for it. As
+    /// after a disconnect, its workers get no leases, and the calls that it was answering are lost.
     pub fn set_absent(&self, is_absent: bool) {
-        self.link().inspect(|link| link.set_refusing(is_absent));
+        let state = self.state.lock();
+        let link = state.lifecycle.link();
+        link.inspect(|link| link.set_refusing(is_absent));
+        let is_here = link.is_some() && !is_absent;
+        self.presence.get_or_init(|| watch::Sender::new(is_here)).send_replace(is_here);
+        drop(state);
         if !is_absent {
             self.forget_drain();
         }

@@ -295,9 +295,10 @@ test('a logout revokes its login if the session is lost on its way, also if the 
 });
 
 test('a login that has timed out does not leave the session logged in', async (t) => {
-  const { client, name } = await somebody({ timeout: 1_000 });
+  const { client, name } = await somebody();
   t.after(() => client.disconnect());
   await client.account.logout();
+  client.options.timeout = 1_000;
   const handled = t.mock.method(client.requests.pending, 'get', () => undefined);
   await assert.rejects(client.account.login(name, PASSWORD), { code: 'REQUEST_TIMEOUT' });
   handled.mock.restore();

@@ -554,7 +554,7 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         with patch.object(client, "_handle_response"), self.assertRaisesRegex(HeliosError, "REQUEST_TIMEOUT"):
             await client.login("root", "root password")
         with self.assertRaisesRegex(RequestError, "UNAUTHENTICATED"):
-            await client.request("auth:me")
+            await client.request("auth:me", timeout=30)
 
     async def test_a_worker_that_is_started_during_its_stop_takes_jobs(self) -> None:
         server, _ = await self.start()

@@ -1,7 +1,9 @@
 //! What the store does when the disk does not play along. Each case has a name.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::pin::pin;
+use std::sync::{Arc, mpsc};
+use std::task::{Context, Wake, Waker};
 use std::time::{Duration, Instant};
 
 use helios::base::{ByteSize, Clock};
@@ -222,6 +224,25 @@ fn two_stores_never_share_a_directory() {
     assert!(matches!(error, OpenError::Locked(_)), "{error}");
     drop(store);
     open(&disk).unwrap();
+}
+
+#[test]
+fn a_directory_is_free_as_soon_as_its_store_is_closed() {
+    /// Opens the directory on the thread that answers, before that can do anything else.
+    struct Reopen(MemoryDisk, mpsc::Sender<Result<(), OpenError>>);
+    impl Wake for Reopen {
+        fn wake(self: Arc<Self>) {
+            self.1.send(open(&self.0).map(drop)).unwrap();
+        }
+    }
+    let (disk, (reopened, outcome)) = (disk_with(1), mpsc::channel());
+    let store = open(&disk).unwrap();
+    let waker = Waker::from(Arc::new(Reopen(disk, reopened)));
+    let mut closing = pin!(store.close());
+    if closing.as_mut().poll(&mut Context::from_waker(&waker)).is_ready() {
+        waker.wake();
+    }
+    outcome.recv().unwrap().unwrap();
 }
 
 #[test]

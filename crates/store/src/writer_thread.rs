@@ -6,8 +6,9 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
 use parking_lot::Mutex;
+use tokio::sync::oneshot;
 
-use super::error::OpenError;
+use super::error::{OpenError, StoreError};
 use super::events;
 use super::health::Health;
 use super::queue::WriterQueue;
@@ -16,6 +17,8 @@ use super::writer::StoreWriter;
 
 /// The writer, for the thread that has the lock. It is gone after the close, and after a panic.
 pub(super) type WriterSlot = Mutex<Option<Box<StoreWriter>>>;
+
+type CloseResult = Result<(), StoreError>;
 
 /// Stack of the writer thread: long keys and large commits need it. Unused stack takes no memory.
 const WRITER_STACK_BYTES: usize = 8 << 20;
@@ -40,17 +43,21 @@ pub(super) fn start(
     }
     let guard = Guard(shared);
     let work = move || {
-        // Dropped last, after all files are closed.
-        let _lock = lock;
         let guard = guard;
-        run(&writer, &guard.0.queue);
+        // Released after all files are closed, and before anybody hears of it and opens them again.
+        let lock = lock;
+        let (closing, closed) = run(&writer, &guard.0.queue);
+        drop(lock);
+        // The caller may be gone; the store is closed anyway.
+        closing.into_iter().for_each(|answer| drop(answer.send(closed.clone())));
     };
     let builder = thread::Builder::new().name("atlas-writer".into()).stack_size(WRITER_STACK_BYTES);
     builder.spawn(work).map_err(OpenError::Thread)
 }
 
-/// Processes requests until the store is closed. The thread holds the lock only while it works.
-fn run(slot: &WriterSlot, queue: &WriterQueue) {
+/// Processes requests until the store is closed, and returns who waits for that and the outcome.
+/// The thread locks the slot only while it works.
+fn run(slot: &WriterSlot, queue: &WriterQueue) -> (Vec<oneshot::Sender<CloseResult>>, CloseResult) {
     loop {
         let mut locked = slot.lock();
         // It is gone while it is in use, so that a panic leaves no half-changed writer behind.
@@ -58,9 +65,7 @@ fn run(slot: &WriterSlot, queue: &WriterQueue) {
         let closing = writer.process(queue.take());
         writer.maintain();
         if !closing.is_empty() {
-            let closed = writer.close();
-            // The caller may be gone; the store is closed anyway.
-            return closing.into_iter().for_each(|answer| drop(answer.send(closed.clone())));
+            return (closing, writer.close());
         }
         let wakes_at = writer.next_duty();
         writer.wakes_at = wakes_at;

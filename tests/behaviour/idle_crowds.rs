@@ -243,12 +243,13 @@ fn one_address_that_waits_for_slots_leaves_a_follower_its_descriptors() {
         return;
     }
     let config = format!("{LATE_ELECTIONS}connections.handshake_timeout = \"1h\"");
-    let cluster = Cluster::start_limited("serve", &config, Some(256));
+    // With room for those that the leader is about to close: of 256, only 16 would be left.
+    let cluster = Cluster::start_limited("serve", &config, Some(512));
     let follower = (cluster.leader() + 1) % 3;
     cluster.serves(follower);
     let address = &cluster.members[follower].web;
     let mut waiting = Vec::new();
-    for _ in 0..30 {
+    for _ in 0..60 {
         waiting.extend(crowd(address, 10, LOGIN_WITHOUT_BODY));
         assert!(answers(&format!("http://{address}/health")), "beside {} connections", waiting.len());
     }

@@ -81,7 +81,7 @@ async fn serve(
         }
     }
     tokio::select! {
-        stopped = server.stop() => stopped.map(|()| ExitCode::SUCCESS).map_err(Into::into),
+        stopped = server.stop_before_exit() => stopped.map(|()| ExitCode::SUCCESS).map_err(Into::into),
         signal = signals.stop() => {
             tracing::warn!(signal, "stopping without waiting for requests");
             Ok(ExitCode::FAILURE)

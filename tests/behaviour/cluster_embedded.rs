@@ -26,21 +26,26 @@ async fn start_nodes(home: &TempDir, servers: &Arc<()>) -> Vec<ClusterServer> {
     let peers =
         addresses::<3>().into_iter().zip(1..).map(|(address, number)| format!("node-{number}:{address}"));
     let (peers, mut nodes) = (Vec::from_iter(peers), Vec::new());
-    for (name, address) in peers.iter().filter_map(|peer| peer.split_once(':')) {
-        let mut config = Config::default();
-        config.gateway.listen.set_port(0);
-        config.store.data_dir = home.path().join(name);
-        config.auth.anonymous.push("*".into());
-        config.topics.namespaces.insert("game".into(), NamespaceOptions::open());
-        let cluster = &mut config.cluster;
-        (cluster.raft, cluster.node, cluster.listen) = (true, name.into(), address.into());
-        cluster.peers.clone_from(&peers);
-        // A busy machine must not cause an election.
-        cluster.election_timeout = DurationOption::secs(2);
-        let servers = Arc::downgrade(servers);
-        nodes.push(ClusterServer::start(config, move || game(servers.upgrade())).await.unwrap());
+    for index in 0..3 {
+        nodes.push(start_node(home, &peers, index, servers).await);
     }
     nodes
+}
+
+async fn start_node(home: &TempDir, peers: &[String], index: usize, servers: &Arc<()>) -> ClusterServer {
+    let (name, address) = peers[index].split_once(':').unwrap();
+    let mut config = Config::default();
+    config.gateway.listen.set_port(0);
+    config.store.data_dir = home.path().join(name);
+    config.auth.anonymous.push("*".into());
+    config.topics.namespaces.insert("game".into(), NamespaceOptions::open());
+    let cluster = &mut config.cluster;
+    (cluster.raft, cluster.node, cluster.listen) = (true, name.into(), address.into());
+    cluster.peers = peers.to_vec();
+    // A busy machine must not cause an election.
+    cluster.election_timeout = DurationOption::secs(2);
+    let servers = Arc::downgrade(servers);
+    ClusterServer::start(config, move || game(servers.upgrade())).await.unwrap()
 }
 
 fn game(witness: Option<Arc<()>>) -> HeliosBuilder {
@@ -139,6 +144,20 @@ async fn a_leader_that_loses_its_majority_frees_its_server() {
     drop(client.peer().send_request("kv:increment", Some(&increment)).await);
     drop(client.peer().notify("game:move", &json!(1)).await);
     until("no server is left", || Arc::strong_count(&servers) == 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_has_stopped_starts_again_in_the_same_process() {
+    let (home, servers) = (tempfile::tempdir().unwrap(), Arc::default());
+    let nodes = start_nodes(&home, &servers).await;
+    let _client = busy_client(&nodes).await;
+    let peers = nodes.iter().zip(1..).map(|(node, number)| format!("node-{number}:{}", node.node_address()));
+    let (peers, mut restarted) = (Vec::from_iter(peers), Vec::new());
+    for (index, node) in nodes.into_iter().enumerate() {
+        node.stop().await.unwrap();
+        restarted.push(start_node(&home, &peers, index, &servers).await);
+        player(&restarted[index], "red").await;
+    }
 }
 
 /// Each leader runs a server of its own. The store and the hub hold the metrics, and so does

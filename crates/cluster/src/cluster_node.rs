@@ -10,6 +10,7 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
+use tokio_util::sync::CancellationToken;
 
 use crate::admin_request::AdminRequest;
 use crate::administrator::Administrator;
@@ -180,6 +181,12 @@ impl ClusterNode {
         if let Some(runtime) = &self.runtime {
             let _ = runtime.spawn(async move { node.stop().await }).await;
         }
+    }
+
+    /// Returns a token that is cancelled when the data directory can be opened again: soon after
+    /// this node was dropped, with its [`Administrator`]s and [`Relay`]s.
+    pub fn unlocked(&self) -> CancellationToken {
+        self.node.replica.unlocked()
     }
 
     /// Returns what administers the cluster from this node.

@@ -2,7 +2,7 @@
 //! lead next, and then its options apply.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -28,7 +28,8 @@ const INTERVAL: Duration = Duration::from_secs(5);
 /// What a node knows of the options in its cluster.
 #[derive(Default)]
 pub(crate) struct ConfigDrift {
-    digest: OnceLock<Arc<DigestOptions>>,
+    /// Owned by the task that compares: it may hold the node, which would never be freed.
+    digest: OnceLock<Weak<DigestOptions>>,
     /// By the id of each node that has answered the last comparison: the keys in which it differs.
     differences: Mutex<BTreeMap<u64, Vec<String>>>,
 }
@@ -74,7 +75,7 @@ impl ConfigDrift {
 impl RaftNode {
     /// Compares the options every [`INTERVAL`]. A second call returns at once.
     pub(crate) async fn watch_drift(self: Arc<Self>, digest: Arc<DigestOptions>) {
-        if self.drift.digest.set(digest).is_err() {
+        if self.drift.digest.set(Arc::downgrade(&digest)).is_err() {
             return;
         }
         let metric = self.store().metrics().group::<DriftMetric>();
@@ -114,7 +115,7 @@ impl RaftNode {
 
     /// `None` until this node belongs to a cluster, whose id is the salt.
     async fn own_digests(&self) -> Option<OptionDigests> {
-        let (digest, salt) = (Arc::clone(self.drift.digest.get()?), self.replica.history()?);
+        let (digest, salt) = (self.drift.digest.get()?.upgrade()?, self.replica.history()?);
         // The consensus must not wait for it.
         tokio::task::spawn_blocking(move || digest(salt)).await.ok()
     }

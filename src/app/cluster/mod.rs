@@ -18,6 +18,7 @@ mod supervisor;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use ::cluster::{ClusterError, ClusterNode, FollowerWrites};
 use futures_util::future::OptionFuture;
@@ -41,6 +42,9 @@ use crate::config::Config;
 use crate::gateway::{MetricsPort, StartingServer};
 use listener::{ListenError, ListeningSocket};
 use store::{Store, StoreDeps};
+
+/// How long a stop waits for the threads that still use the data directory.
+const UNLOCK_WAIT: Duration = Duration::from_secs(5);
 
 /// Makes the server anew whenever this node becomes the leader.
 type MakeBuilder = dyn Fn() -> HeliosBuilder + Send + Sync;
@@ -81,6 +85,8 @@ pub struct ClusterServer {
     metrics_port: Option<MetricsPort>,
     reload: watch::Sender<&'static str>,
     stop: CancellationToken,
+    /// Cancelled when the lock of the data directory is released.
+    unlocked: CancellationToken,
     /// Absent once it has ended.
     supervisor: Option<JoinHandle<Result<(), ClusterServerError>>>,
 }
@@ -137,6 +143,7 @@ impl ClusterServer {
         let open =
             |socket| ReadPort::open(socket, ReadReplica::new(&config, &node), Arc::clone(&make), &stop);
         let read_port = OptionFuture::from(read_socket.map(open)).await.transpose()?;
+        let unlocked = node.unlocked();
         let supervisor = Supervisor { node, sockets, read_port, config, make, stop: stop.clone() };
         let supervisor = Some(tokio::spawn(supervisor.run(forwarded, reloads)));
         Ok(Self {
@@ -148,6 +155,7 @@ impl ClusterServer {
             metrics_port,
             reload,
             stop,
+            unlocked,
             supervisor,
         })
     }
@@ -199,8 +207,21 @@ impl ClusterServer {
         ended.unwrap_or_else(|error| Err(ClusterServerError::Stopped(error.to_string())))
     }
 
-    /// Stops the node: running requests are finished, and another node leads.
-    pub async fn stop(mut self) -> Result<(), ClusterServerError> {
+    /// Stops the node: running requests are finished, and another node leads. Then it can be
+    /// started again, unless its disk stays busy for 5 s.
+    ///
+    /// # Errors
+    /// If it had already failed.
+    pub async fn stop(self) -> Result<(), ClusterServerError> {
+        let unlocked = self.unlocked.clone();
+        let stopped = self.stop_before_exit().await;
+        // A disk that hangs must not keep the program from ending.
+        let _ = tokio::time::timeout(UNLOCK_WAIT, unlocked.cancelled()).await;
+        stopped
+    }
+
+    /// Like [`ClusterServer::stop`], but leaves the data directory to the end of the process.
+    pub(crate) async fn stop_before_exit(mut self) -> Result<(), ClusterServerError> {
         self.stop.cancel();
         self.ended().await
     }

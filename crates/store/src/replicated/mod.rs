@@ -34,6 +34,7 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
+use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::apply::ReplicaState;
 use super::shared::StoreShared;
@@ -85,6 +86,8 @@ struct Inner {
     snapshot_bytes: AtomicU64,
     /// The lock of the data directory.
     _lock: Box<dyn Send + Sync + Debug>,
+    /// Dropped after the lock.
+    unlocked: DropGuard,
 }
 
 impl Replica {
@@ -96,6 +99,12 @@ impl Replica {
     /// Returns a handle to the store, for requests.
     pub fn store(&self) -> Store {
         Store::replicated(Arc::clone(&self.0.shared), self.0.options.clone(), None)
+    }
+
+    /// Returns a token that is cancelled when the last clone is gone, and with it the lock of the
+    /// data directory.
+    pub fn unlocked(&self) -> CancellationToken {
+        self.0.unlocked.token().child_token()
     }
 
     /// As [`Store::is_disk_stalled`], without the cost of a new handle.

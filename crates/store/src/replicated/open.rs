@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
 
 use super::apply::ReplicaState;
 use super::entry::Members;
@@ -186,6 +187,7 @@ impl Replica {
             state: Mutex::new(state),
             manifest: Mutex::new(manifest),
             _lock: lock,
+            unlocked: CancellationToken::new().drop_guard(),
         }))
     }
 

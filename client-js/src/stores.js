@@ -115,6 +115,8 @@ export class Store {
     this.stop = null;
     /** It could not be followed. The next connection, or a change of permissions, tries again. */
     this.failed = false;
+    /** Permissions have changed since it began to follow. */
+    this.hasNewPermissions = false;
     /** Consecutive temporary errors. */
     this.failures = 0;
     /** Follows the value from the beginning. */
@@ -150,6 +152,7 @@ export class Store {
     const { client } = this;
     const begin = () => {
       this.failed = false;
+      this.hasNewPermissions = false;
       return this.follow(client);
     };
     let end = begin();
@@ -162,12 +165,25 @@ export class Store {
       // Another account may see other things.
       client.events.on('account', () => this.reset()),
       client.events.on('connected', retry),
-      client.on('auth:changed', retry),
+      client.on('auth:changed', () => {
+        this.hasNewPermissions = true;
+        retry();
+      }),
     ];
     return () => {
       for (const remove of off) remove();
       end();
     };
+  }
+
+  /**
+   * Notes that the value could not be followed.
+   * @param {any} error
+   */
+  fail(error) {
+    this.failed = true;
+    // The news of a permission can overtake a refusal from before it.
+    if (isDenied(error) && this.hasNewPermissions) queueMicrotask(() => this.stop && this.failed && this.restart());
   }
 
   /** Forgets the value, and loads it again. */
@@ -229,7 +245,7 @@ class TopicStore extends Store {
     let ended = false;
     const fail = (/** @type {Error} */ error) => {
       if (ended) return;
-      this.failed = true;
+      this.fail(error);
       this.show({ ...(isDenied(error) ? this.initial : this.value), error });
     };
     client.request('topic:history', { topic, limit: HISTORY }, { idempotent: true, timeout: 0 }).then((/** @type {any} */ history) => {
@@ -296,7 +312,7 @@ export class KeyStore extends Store {
     let retry;
     watch.on('end', (error) => {
       if (!error) return;
-      this.failed = true;
+      this.fail(error);
       if (isDenied(error)) {
         watch.entries.clear();
         this.showStored();
@@ -352,8 +368,10 @@ class JobStore extends Store {
     let ended = false;
     const show = (/** @type {Partial<JobState>} */ changes) => ended || this.show({ ...this.value, ...changes });
     const fail = (/** @type {Error} */ error) => {
+      if (ended) return;
       // A JobError is the outcome of the job, so the next connection need not try again.
-      this.failed = error.name !== 'JobError';
+      if (error.name === 'JobError') this.failed = false;
+      else this.fail(error);
       show({ ...(isDenied(error) && this.initial), error });
     };
     if (this.value.error) show({ error: null });
@@ -375,7 +393,7 @@ class JobStore extends Store {
     }, (error) => {
       if (ended) return;
       if (!error.retryable) return fail(error);
-      this.failed = true;
+      this.fail(error);
       retry = this.retryAfter(error);
     });
     job.result().then((result) => show({ result }), fail);

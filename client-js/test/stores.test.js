@@ -203,6 +203,23 @@ for (const code of ['METHOD_BUSY', 'RATE_LIMIT_EXCEEDED', 'REQUEST_INTERRUPTED',
   });
 }
 
+test('a store asks once more if its refusal may be older than a change of permissions', async (t) => {
+  const fake = new FakeServer();
+  const reader = new Starling('ws://fake', { WebSocket: fake.WebSocket });
+  t.after(() => reader.disconnect());
+  await reader.connect();
+  let refusals = 0;
+  fake.method('topic:history', () => {
+    if (refusals === 0) fake.notify('auth:changed', {});
+    return Promise.reject({ code: 'PERMISSION_DENIED', message: `refusal ${(refusals += 1)}` });
+  });
+  const store = topicStore(reader, 'news:a');
+  t.after(store.subscribe(() => {}));
+  await eventually('it is refused again', () => store.value.error?.message.includes('refusal 2'));
+  await reader.request('topic:subscribe', { topic: 'news:b' });
+  assert.equal(refusals, 2);
+});
+
 test('a key store begins once the session has room for another watch', async (t) => {
   const reader = await connected();
   await reader.request('kv:set', { key: 'crowded', value: 1 });

@@ -21,6 +21,8 @@ export class Store<Value> {
     stop: (() => void) | null;
     /** It could not be followed. The next connection, or a change of permissions, tries again. */
     failed: boolean;
+    /** Permissions have changed since it began to follow. */
+    hasNewPermissions: boolean;
     /** Consecutive temporary errors. */
     failures: number;
     /** Follows the value from the beginning. */
@@ -32,6 +34,11 @@ export class Store<Value> {
      */
     subscribe(listener: (value: Value) => void): () => void;
     start(): () => void;
+    /**
+     * Notes that the value could not be followed.
+     * @param {any} error
+     */
+    fail(error: any): void;
     /** Forgets the value, and loads it again. */
     reset(): void;
     /**

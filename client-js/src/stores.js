@@ -182,7 +182,7 @@ export class Store {
    */
   fail(error) {
     this.failed = true;
-    // The news of a permission can overtake a refusal from before it.
+    // `auth:changed` can overtake the refusal of a request from before the change.
     if (isDenied(error) && this.hasNewPermissions) queueMicrotask(() => this.stop && this.failed && this.restart());
   }
 
@@ -360,6 +360,8 @@ class JobStore extends Store {
   constructor(client, id) {
     super(client, { status: null, progress: null, result: undefined, error: null });
     this.id = id;
+    /** The result that the last attempt has waited for. @type {Promise<any> | null} */
+    this.outcome = null;
   }
 
   /** @param {Starling} client */
@@ -396,7 +398,13 @@ class JobStore extends Store {
       this.fail(error);
       retry = this.retryAfter(error);
     });
-    job.result().then((result) => show({ result }), fail);
+    const previous = this.outcome;
+    const outcome = (this.outcome = job.result());
+    outcome.then((result) => show({ result }), (error) => {
+      // The subscription is that of the previous attempt, so it may be older than the permissions.
+      if (!ended && outcome === previous) this.hasNewPermissions = true;
+      fail(error);
+    });
     return () => {
       ended = true;
       clearTimeout(retry);

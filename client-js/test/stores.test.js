@@ -220,6 +220,27 @@ test('a store asks once more if its refusal may be older than a change of permis
   assert.equal(refusals, 2);
 });
 
+test('a job store asks once more if the subscription of its previous attempt is refused', async (t) => {
+  const fake = new FakeServer();
+  const reader = new Starling('ws://fake', { WebSocket: fake.WebSocket });
+  t.after(() => reader.disconnect());
+  await reader.connect();
+  const denied = { code: 'PERMISSION_DENIED', message: 'not yet' };
+  const subscribe = fake.methods.get('topic:subscribe');
+  let refuseSubscription;
+  fake.method('topic:subscribe', () => new Promise((_, reject) => (refuseSubscription = () => reject(denied))));
+  fake.method('jobs:get', () => Promise.reject(denied));
+  const store = jobStore(reader, 'j1');
+  t.after(store.subscribe(() => {}));
+  await eventually('the load is refused', () => store.value.error && refuseSubscription);
+  fake.method('topic:subscribe', subscribe);
+  fake.method('jobs:get', () => ({ status: 'DONE', result: 7 }));
+  fake.notify('auth:changed', {});
+  await eventually('it is loaded', () => store.value.status === 'DONE');
+  refuseSubscription();
+  await eventually('it has the result', () => store.value.result === 7 && !store.value.error);
+});
+
 test('a key store begins once the session has room for another watch', async (t) => {
   const reader = await connected();
   await reader.request('kv:set', { key: 'crowded', value: 1 });

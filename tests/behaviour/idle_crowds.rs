@@ -243,7 +243,7 @@ fn one_address_that_waits_for_slots_leaves_a_follower_its_descriptors() {
         return;
     }
     let config = format!("{LATE_ELECTIONS}connections.handshake_timeout = \"1h\"");
-    // With room for those that the leader is about to close: of 256, only 16 would be left.
+    // 256 descriptors would leave only 16 for connections that the leader is about to close.
     let cluster = Cluster::start_limited("serve", &config, Some(512));
     let follower = (cluster.leader() + 1) % 3;
     cluster.serves(follower);

@@ -28,7 +28,7 @@ const INTERVAL: Duration = Duration::from_secs(5);
 /// What a node knows of the options in its cluster.
 #[derive(Default)]
 pub(crate) struct ConfigDrift {
-    /// Owned by the task that compares: it may hold the node, which would never be freed.
+    /// Weak, to avoid a reference cycle: the function may hold this node. Its task owns it.
     digest: OnceLock<Weak<DigestOptions>>,
     /// By the id of each node that has answered the last comparison: the keys in which it differs.
     differences: Mutex<BTreeMap<u64, Vec<String>>>,

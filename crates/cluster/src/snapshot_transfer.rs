@@ -134,9 +134,9 @@ impl RaftNode {
             *arriving = Some((meta, writer));
             return Ok(NodeResponse::SnapshotReceived { offset: received });
         }
-        let file = blocking(self.mode, move || writer.finish()).await?;
+        let file = self.blocking_with_lock(move || writer.finish()).await?;
         if self.commit_own_entries(vote, meta.at).await {
-            blocking(self.mode, move || file.discard()).await?;
+            self.blocking_with_lock(move || file.discard()).await?;
             return Ok(NodeResponse::SnapshotInstalled { vote });
         }
         let snapshot = SnapshotOf::<RaftTypes, SnapshotFile> { meta: raft_meta(&meta), snapshot: file };
@@ -144,6 +144,19 @@ impl RaftNode {
             Ok(response) => Ok(NodeResponse::SnapshotInstalled { vote: raft_types::vote(&response.vote) }),
             Err(failed) => Err(io::Error::other(failed.to_string())),
         }
+    }
+
+    /// Runs work that may outlive this node, and keeps the data directory locked until it ends.
+    async fn blocking_with_lock<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let replica = self.replica.clone();
+        blocking(self.mode, move || {
+            let _holds_lock = replica;
+            work()
+        })
+        .await
     }
 
     /// Deletes what an interrupted transfer has left, once this node can catch up without it: the

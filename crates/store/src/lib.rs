@@ -280,8 +280,8 @@ impl Store {
         &self.0.shared.metrics
     }
 
-    /// Executes all queued requests, flushes and closes (graceful shutdown). Later requests fail,
-    /// and the directory can be opened again.
+    /// Executes all queued requests, flushes and closes (graceful shutdown). Later requests fail.
+    /// After `Ok`, the directory can be opened again.
     ///
     /// # Errors
     /// If not everything could be flushed to disk.

@@ -130,12 +130,12 @@ impl ClusterServer {
             MetricsPort::open(listener, &config.gateway, &node.store(), Some(node.administrator()))
         };
         let metrics_port = metrics_port.map(open).transpose()?;
-        tokio::spawn(run_backup_turns(
+        let backups = run_backup_turns(
             config.backup.clone(),
             node.store(),
             node.administrator(),
             config.cluster.peers.len(),
-        ));
+        );
         let config = NodeConfig::new(config, &node);
         config.watch_drift();
         let (store, node_address, stop) = (node.store(), node.address(), CancellationToken::new());
@@ -143,6 +143,8 @@ impl ClusterServer {
         let open =
             |socket| ReadPort::open(socket, ReadReplica::new(&config, &node), Arc::clone(&make), &stop);
         let read_port = OptionFuture::from(read_socket.map(open)).await.transpose()?;
+        // Only now: after a failed start, the task would keep the data directory locked.
+        tokio::spawn(backups);
         let unlocked = node.unlocked();
         let supervisor = Supervisor { node, sockets, read_port, config, make, stop: stop.clone() };
         let supervisor = Some(tokio::spawn(supervisor.run(forwarded, reloads)));
@@ -207,8 +209,8 @@ impl ClusterServer {
         ended.unwrap_or_else(|error| Err(ClusterServerError::Stopped(error.to_string())))
     }
 
-    /// Stops the node: running requests are finished, and another node leads. Then it can be
-    /// started again, unless its disk stays busy for 5 s.
+    /// Stops the node: running requests are finished, and another node leads. Then it waits
+    /// up to 5 s until the data directory is unlocked, so that it can be started again.
     ///
     /// # Errors
     /// If it had already failed.

@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use parking_lot::Mutex;
 
+use super::lock::SharedLock;
 use super::segments::{LogWrite, SegmentWriter};
 use crate::error::OpenError;
 use crate::metrics::AtlasMetrics;
@@ -41,12 +42,17 @@ impl Flusher {
         mut writer: SegmentWriter,
         mode: FlushMode,
         atlas: Arc<AtlasMetrics>,
+        lock: Arc<SharedLock>,
     ) -> Result<Self, OpenError> {
         if mode == FlushMode::Caller {
             return Ok(Self::Caller(Mutex::new(writer), atlas));
         }
         let (jobs, waiting) = channel();
-        let work = move || run(&mut writer, &waiting, &atlas);
+        let work = move || {
+            run(&mut writer, &waiting, &atlas);
+            // Only now: a node that opens the log earlier would share its files with this thread.
+            drop((writer, lock));
+        };
         thread::Builder::new().name("atlas-log".into()).spawn(work).map_err(OpenError::Thread)?;
         Ok(Self::Thread(jobs))
     }

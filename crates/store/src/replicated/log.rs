@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use super::entry::{LogEntry, LogPosition, Vote};
 use super::flusher::{FlushJob, FlushMode, Flushed, Flusher};
 use super::format::{self, LogMark};
+use super::lock::SharedLock;
 use super::scan::LogContent;
 use super::segments::{LogSegment, LogWrite, SegmentWriter};
 use crate::disk::Disk;
@@ -52,7 +53,7 @@ impl ReplicatedLog {
     /// Opens the log with what was read from its files.
     pub(super) fn open(
         (disk, atlas): (Arc<dyn Disk>, Arc<AtlasMetrics>),
-        directory: &Path,
+        (directory, lock): (&Path, &Arc<SharedLock>),
         mut content: LogContent,
         segment_bytes: u64,
         mode: FlushMode,
@@ -71,7 +72,7 @@ impl ReplicatedLog {
         };
         let writer = writer.map_err(io)?;
         let failure = Arc::clone(&writer.failure);
-        let flush = Flusher::new(writer, mode, atlas)?;
+        let flush = Flusher::new(writer, mode, atlas, Arc::clone(lock))?;
         let bytes = content.entries.iter().map(LogEntry::bytes).sum();
         Ok(Self(Arc::new(Shared {
             memory: Mutex::new(LogMemory { content, segment_bytes, commit_unwritten: false, bytes }),

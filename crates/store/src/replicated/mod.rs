@@ -16,6 +16,7 @@ mod disk_space;
 mod entry;
 mod flusher;
 mod format;
+mod lock;
 mod log;
 mod manifest;
 mod notes;
@@ -28,15 +29,15 @@ mod segments;
 mod snapshot_writer;
 mod snapshots;
 
-use std::fmt::Debug;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use tokio_util::sync::{CancellationToken, DropGuard};
+use tokio_util::sync::CancellationToken;
 
 use self::apply::ReplicaState;
+use self::lock::SharedLock;
 use super::shared::StoreShared;
 use super::{Handle, Store, StoreError, StoreOptions};
 use crate::publisher::Publisher;
@@ -85,9 +86,7 @@ struct Inner {
     /// The estimated size of the last snapshot, in bytes.
     snapshot_bytes: AtomicU64,
     /// The lock of the data directory.
-    _lock: Box<dyn Send + Sync + Debug>,
-    /// Dropped after the lock.
-    unlocked: DropGuard,
+    lock: Arc<SharedLock>,
 }
 
 impl Replica {
@@ -101,10 +100,10 @@ impl Replica {
         Store::replicated(Arc::clone(&self.0.shared), self.0.options.clone(), None)
     }
 
-    /// Returns a token that is cancelled when the last clone is gone, and with it the lock of the
-    /// data directory.
+    /// Returns a token that is cancelled when the lock of the data directory is released: after the
+    /// last clones of this replica and of its log are gone, and the log is written.
     pub fn unlocked(&self) -> CancellationToken {
-        self.0.unlocked.token().child_token()
+        self.0.lock.released()
     }
 
     /// As [`Store::is_disk_stalled`], without the cost of a new handle.

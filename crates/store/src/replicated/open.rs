@@ -1,18 +1,17 @@
 //! Opens the data directory of a cluster node.
 
 use std::collections::VecDeque;
-use std::fmt::Debug;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
 use parking_lot::Mutex;
-use tokio_util::sync::CancellationToken;
 
 use super::apply::ReplicaState;
 use super::entry::Members;
 use super::flusher::FlushMode;
+use super::lock::SharedLock;
 use super::log::ReplicatedLog;
 use super::manifest::{ReplicaManifest, SnapshotRecord};
 use super::proposals::VALUE_BYTES_MAX;
@@ -69,7 +68,7 @@ pub fn open_replica(
         return Err(OpenError::Options { key, text });
     }
     disk.create_dir(directory).map_err(OpenError::io(directory, "created"))?;
-    let lock = data_directory::lock_and_clean(&*disk, options)?;
+    let lock = SharedLock::new(data_directory::lock_and_clean(&*disk, options)?);
     events::restricted_to_owner(directory, disk.restrict_to_owner(directory));
     super::recover::finish(&*disk, directory).map_err(OpenError::io(directory, "written to"))?;
     let manifest = read_manifest(&*disk, options, &atlas, clock.now_ms())?;
@@ -81,7 +80,8 @@ pub fn open_replica(
     events::replica_recovered(&atlas, &content, state.revision, began.elapsed());
     atlas.writable.set(1);
     let segment_bytes = options.segment_bytes.0 as u64;
-    let log = ReplicatedLog::open((Arc::clone(&disk), atlas), directory, content, segment_bytes, mode)?;
+    let log =
+        ReplicatedLog::open((Arc::clone(&disk), atlas), (directory, &lock), content, segment_bytes, mode)?;
     let watches = WatchRegistry::new(manifest.epoch, state.clone(), VecDeque::new(), options);
     let queue = WriterQueue::for_task(options.queue_max);
     let shared = StoreShared::new(queue, state.clone(), watches, (disk, clock, metrics)).with_reads();
@@ -156,7 +156,7 @@ impl Replica {
     fn new(
         shared: Arc<StoreShared>,
         options: &StoreOptions,
-        lock: Box<dyn Send + Sync + Debug>,
+        lock: Arc<SharedLock>,
         manifest: ReplicaManifest,
         (committed, snapshot): (StoreState, Option<SnapshotRecord>),
     ) -> Self {
@@ -186,8 +186,7 @@ impl Replica {
             options: options.clone(),
             state: Mutex::new(state),
             manifest: Mutex::new(manifest),
-            _lock: lock,
-            unlocked: CancellationToken::new().drop_guard(),
+            lock,
         }))
     }
 

@@ -299,3 +299,18 @@ fn a_start_completes_a_recovery_that_was_interrupted() {
     assert_eq!(open(&disk).unwrap().log.state().last, None);
     assert_eq!(ReplicaManifest::read(&disk, &directory).unwrap().unwrap().node, next.node);
 }
+
+#[tokio::test]
+async fn the_directory_stays_locked_while_the_log_is_being_written() {
+    let disk = MemoryDisk::new(1);
+    let deps = StoreDeps { disk: Arc::new(disk.clone()), ..StoreDeps::default() };
+    let start = open_replica(&StoreOptions::default(), deps, FlushMode::Thread).unwrap();
+    let (unlocked, (resume, stalled)) = (start.replica.unlocked(), std::sync::mpsc::channel());
+    start.log.append(vec![entry(1, 0)], Box::new(move |_| stalled.recv().unwrap()));
+    start.log.append(vec![entry(1, 1)], Box::new(drop));
+    drop(start);
+    assert!(matches!(open(&disk), Err(OpenError::Locked(_))));
+    resume.send(()).unwrap();
+    unlocked.cancelled().await;
+    assert_eq!(open(&disk).unwrap().log.state().last, Some(entry(1, 1).at));
+}

@@ -32,32 +32,32 @@ struct BackupDeps {
     accounts: Option<Accounts>,
 }
 
-/// The staging directories in use, for the whole process: on a cluster, the backup of a former
-/// leader goes on after its server has ended.
-static STAGING: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+/// The data directories with a backup in progress, for the whole process: on a cluster, the backup
+/// of a former leader goes on after its server has ended.
+static BUSY: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
-/// The right to stage a backup in the data directory. One at a time: each copies the whole store.
-struct StagingDirectory(PathBuf);
+/// The right to stage a backup in a data directory. One at a time: each copies the whole store.
+struct StagingPermit(PathBuf);
 
-impl StagingDirectory {
+impl StagingPermit {
     fn take(store: &Store) -> Result<Self, MethodError> {
         let conflict = |text| MethodError::of(ErrorCode::Conflict, text);
         if store.options().in_memory {
             return Err(conflict("Backups need a data directory, and store.in_memory is set"));
         }
-        let path = store.options().data_dir.join(store::MANUAL_STAGING);
-        let is_free = STAGING.lock().insert(path.clone());
+        let path = store.options().data_dir.clone();
+        let is_free = BUSY.lock().insert(path.clone());
         is_free.then(|| Self(path)).ok_or_else(|| conflict("Another backup is being made or verified"))
     }
 
-    fn path(&self) -> &Path {
+    fn data_dir(&self) -> &Path {
         &self.0
     }
 }
 
-impl Drop for StagingDirectory {
+impl Drop for StagingPermit {
     fn drop(&mut self) {
-        STAGING.lock().remove(&self.0);
+        BUSY.lock().remove(&self.0);
     }
 }
 
@@ -115,11 +115,12 @@ async fn list(_: Context, deps: BackupDeps, params: Option<PageParams>) -> Resul
 }
 
 async fn create(ctx: Context, deps: BackupDeps, _: Option<EmptyParams>) -> Result<BackupMade, MethodError> {
-    let staging = StagingDirectory::take(&deps.store)?;
+    let permit = StagingPermit::take(&deps.store)?;
     audit(deps.accounts.as_ref(), &ctx, AuditEntry::done("backup.create", "backups")).await?;
     let made = blocking(move || {
-        let source = BackupSource::Store(deps.store.clone());
-        Backups::open(&deps.options)?.create(&source, staging.path(), deps.store.clock())
+        let (backups, source) = (Backups::open(&deps.options)?, BackupSource::Store(deps.store.clone()));
+        backups
+            .with_staging(permit.data_dir(), |staging| backups.create(&source, staging, deps.store.clock()))
     });
     let made = made.await?;
     Ok(BackupMade { name: made.name, problem: made.problem.map(|problem| problem.to_string()) })
@@ -134,8 +135,11 @@ async fn verify(
         // A name of ours leads to no other directory.
         return Err(MethodError::invalid(["/name: is not the name of a backup"]));
     }
-    let staging = StagingDirectory::take(&deps.store)?;
-    let verified = blocking(move || Backups::open(&deps.options)?.verify(&params.name, staging.path()));
+    let permit = StagingPermit::take(&deps.store)?;
+    let verified = blocking(move || {
+        let backups = Backups::open(&deps.options)?;
+        backups.with_staging(permit.data_dir(), |staging| backups.verify(&params.name, staging))
+    });
     let found = verified.await?;
     let bytes = found.files.iter().map(|file| file.bytes).sum();
     Ok(BackupVerified { revision: found.revision, keys: found.keys as u64, bytes })

@@ -28,7 +28,7 @@ use self::name::{has_history, new_name, time_of};
 use self::parts::PartStore;
 use base::Clock;
 use store::Store;
-use store::tools::{self, Backup, ToolError};
+use store::tools::{self, Backup, BackupStaging, ToolError};
 
 /// What is backed up.
 #[derive(Clone, Debug)]
@@ -100,6 +100,23 @@ impl Backups {
             Some(parts) => Place::Parts(Box::new(parts)),
             None => Place::Directory(options.to.clone().into()),
         }))
+    }
+
+    /// Runs `work` with a staging directory in `parent` that nobody else uses or cleans up, not
+    /// even a store that is opened there meanwhile.
+    ///
+    /// # Errors
+    /// If the directory cannot be created, or the work fails.
+    pub fn with_staging<T>(
+        &self,
+        parent: &Path,
+        work: impl FnOnce(&Path) -> Result<T, BackupError>,
+    ) -> Result<T, BackupError> {
+        match &self.0 {
+            // These are not staged, so they need no room on the disk of the store.
+            Place::Directory(_) => work(Path::new("")),
+            Place::Parts(_) => work(&BackupStaging::create(parent)?.files()),
+        }
     }
 
     /// Makes a backup. `staging` is a directory in which it may be made first.

@@ -65,7 +65,6 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
         return;
     }
     let metrics = store.metrics().group::<BackupMetrics>();
-    let staging = store.options().data_dir.join(store::SCHEDULED_STAGING);
     let options = Arc::new(options);
     let (mut started, mut wait) = (None, Duration::ZERO);
     loop {
@@ -85,9 +84,10 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
             continue;
         }
         let (due, source) = (every + patience, BackupSource::Store(store.clone()));
-        let (options, clock, staging) = (Arc::clone(&options), store.clock().clone(), staging.clone());
+        let (options, clock) = (Arc::clone(&options), store.clock().clone());
+        let data_dir = store.options().data_dir.clone();
         let (done, result) = oneshot::channel();
-        let work = move || drop(done.send(back_up_if_due((&options, due), &clock, &source, &staging)));
+        let work = move || drop(done.send(back_up_if_due((&options, due), &clock, &source, &data_dir)));
         // A thread of its own: the end of the process does not wait for a slow bucket.
         let thread = std::thread::Builder::new().name("backup".into()).spawn(work);
         let result = tokio::select! {
@@ -149,7 +149,7 @@ fn back_up_if_due(
     (options, every): (&BackupOptions, Duration),
     clock: &Clock,
     source: &BackupSource,
-    staging: &Path,
+    data_dir: &Path,
 ) -> Result<Made, BackupError> {
     let backups = Backups::open(options)?;
     let now = time_by(clock);
@@ -165,12 +165,16 @@ fn back_up_if_due(
     if let Err(error) = backups.delete_leftovers(now) {
         tracing::warn!(%error, "an incomplete backup cannot be deleted");
     }
-    let new = backups.create(source, staging, clock)?;
+    let new = backups.with_staging(data_dir, |staging| backups.create(source, staging, clock))?;
     let at = time_of(&new.name).unwrap_or(now);
     // Others may have been made by hand meanwhile.
     let prune_error = backups.keep_newest(source, options.keep, at.max(time_by(clock))).err();
     Ok(Made { at, new: Some(new), prune_error, unmanaged: others.len() })
 }
+
+#[cfg(test)]
+#[path = "schedule_tests.rs"]
+mod tests;
 
 #[test]
 fn the_age_of_a_backup_is_measured_by_the_clock_that_has_named_it() {
@@ -184,7 +188,7 @@ fn the_age_of_a_backup_is_measured_by_the_clock_that_has_named_it() {
         let options = BackupOptions { to, keep: 2, ..BackupOptions::default() };
         let clock = Clock::manual(Clock::default().now_ms().saturating_add_signed(skew_ms));
         for is_due in [true, false, true, false, true] {
-            let made = back_up_if_due((&options, every), &clock, &source, &home.path().join("staging"));
+            let made = back_up_if_due((&options, every), &clock, &source, &data.data_dir);
             assert_eq!(made.unwrap().new.is_some(), is_due);
             clock.advance_ms(31 * 60_000);
         }
@@ -222,8 +226,7 @@ fn a_server_that_has_lost_its_data_keeps_the_backups_from_before() {
         let data = store::StoreOptions { data_dir: home.path().join(directory), ..Default::default() };
         let source = BackupSource::Store(Store::open(&data, store::StoreDeps::default()).unwrap());
         clock.advance_ms(60_000);
-        let made =
-            back_up_if_due((&options, Duration::from_secs(1)), &clock, &source, &home.path().join("staging"));
+        let made = back_up_if_due((&options, Duration::from_secs(1)), &clock, &source, &data.data_dir);
         made.unwrap().new.unwrap().name
     });
     assert_eq!(Backups::open(&options).unwrap().list().unwrap(), [OLDER_VERSION, &names[1], &names[3]]);

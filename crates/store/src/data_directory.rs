@@ -10,11 +10,8 @@ use super::error::OpenError;
 use super::options::StoreOptions;
 use super::recovery::{RESTORING, check_restored};
 
-/// The directory in the data directory where a scheduled backup is staged. Each start deletes it.
-pub const SCHEDULED_STAGING: &str = "backup-staging";
-
-/// The same for backups that somebody asks for.
-pub const MANUAL_STAGING: &str = "backup-by-hand";
+/// The directories in which older versions have staged their backups.
+const OLD_STAGING: [&str; 2] = ["backup-staging", "backup-by-hand"];
 
 /// Locks the directory, and deletes what the last process has left unfinished.
 pub(super) fn lock_and_clean(
@@ -32,7 +29,7 @@ pub(super) fn lock_and_clean(
     for path in files {
         if is_half_done(&path) || (is_restored && path.ends_with(RESTORING)) {
             let _ = disk.remove(&path);
-        } else if path.ends_with(SCHEDULED_STAGING) || path.ends_with(MANUAL_STAGING) {
+        } else if OLD_STAGING.iter().any(|name| path.ends_with(name)) {
             let _ = std::fs::remove_dir_all(&path);
         }
     }

@@ -80,7 +80,6 @@ use tokio::sync::oneshot;
 pub use archive::ArchiveFiles;
 pub use change::{Change, ChangeList, CommitRecord};
 pub use command::{AtomicCommit, Check, Command, Condition, Expiry, StoreWork, WEIGHT_BYTES};
-pub use data_directory::{MANUAL_STAGING, SCHEDULED_STAGING};
 pub use deps::StoreDeps;
 pub use disk_space::{DiskSpace, RECLAIMABLE_MIN, STALL_BYTES};
 pub use error::{OpenError, StoreError};

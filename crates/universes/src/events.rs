@@ -85,6 +85,7 @@ impl UniverseEvents {
                 "raise store.data_bytes_max or make room on the disks, so that the history fits"
             }
             ObjectStoreError::Store(_) => "the next start tries again",
+            _ if error.is_in_use() => "close what else has the file open, and restart the server",
             _ if error.is_os_error() => "fix the cause, such as a full disk, and restart the server",
             _ => "restore objects.redb from a backup, or remove it to start without history",
         };

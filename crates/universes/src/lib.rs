@@ -276,16 +276,21 @@ impl Universes {
 
     /// Shuts down gracefully: finishes the operations that run, makes a last checkpoint and stops
     /// the writer thread. Queued operations and later calls fail with [`UniverseError::Closed`]. A
-    /// garbage collection is cut short, unless it is deleting from a file.
+    /// garbage collection is cut short, unless it is deleting from a file. Afterwards the universes
+    /// can be opened again, although clones of these are left.
     pub async fn close(&self) {
         let Some(thread) = self.0.thread.lock().take() else { return };
         // If the queue is closed already, the thread is about to stop.
         let _ = self.shared().queue.push(UniverseMessage::Close, usize::MAX);
-        self.shared().archive.objects.end_sweeps();
+        let objects = self.shared().archive.objects.clone();
+        objects.end_sweeps();
         let (ended, end) = oneshot::channel();
         thread::spawn(move || {
             // A panic of the thread was logged by its guard.
-            let _ = (thread.join(), ended.send(()));
+            let _ = thread.join();
+            objects.close();
+            drop(objects);
+            let _ = ended.send(());
         });
         let _ = end.await;
     }

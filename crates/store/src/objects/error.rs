@@ -50,4 +50,9 @@ impl ObjectStoreError {
         let Self::File { source, .. } = self else { return false };
         matches!(&**source, redb::Error::Io(error) if error.raw_os_error().is_some())
     }
+
+    /// Whether the file is open elsewhere, and so cannot be opened.
+    pub fn is_in_use(&self) -> bool {
+        matches!(self, Self::File { source, .. } if matches!(**source, redb::Error::DatabaseAlreadyOpen))
+    }
 }

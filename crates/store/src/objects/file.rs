@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::{Mutex, RwLock};
 use redb::{Database, ReadableDatabase, ReadableTable, ReadableTableMetadata, TableDefinition};
@@ -33,8 +33,9 @@ const COMPACT_BYTES_MIN: u64 = 1 << 20;
 pub(super) struct ObjectFile {
     disk: Arc<dyn Disk>,
     path: PathBuf,
-    /// `None` only while it is reopened.
+    /// `None` while it is reopened, and once it is closed.
     database: RwLock<Option<Database>>,
+    is_closed: AtomicBool,
     cache: Mutex<Cache>,
     /// The number of sweeps: an object read before a sweep must not enter the cache after it.
     sweeps: AtomicU64,
@@ -70,7 +71,7 @@ impl ObjectFile {
 
     pub(super) fn of(disk: Arc<dyn Disk>, path: PathBuf, database: Database, cache_bytes: usize) -> Self {
         let (database, cache) = (RwLock::new(Some(database)), Mutex::new(Cache::new(cache_bytes)));
-        Self { disk, path, database, cache, sweeps: AtomicU64::new(0) }
+        Self { disk, path, database, is_closed: AtomicBool::new(false), cache, sweeps: AtomicU64::new(0) }
     }
 
     pub(super) fn find(&self, id: ContentId) -> Result<Option<Arc<[u8]>>, ObjectStoreError> {
@@ -184,6 +185,11 @@ impl ObjectFile {
         ObjectStoreStats { cache, objects, file_bytes, written: ObjectTotals::default() }
     }
 
+    pub(super) fn close(&self) {
+        self.is_closed.store(true, Ordering::SeqCst);
+        close(self.database.write().take());
+    }
+
     fn read<T>(
         &self,
         read: impl FnOnce(&redb::ReadTransaction) -> Result<T, redb::Error>,
@@ -221,6 +227,10 @@ impl ObjectFile {
     fn failed(&self, what: &'static str, source: redb::Error) -> ObjectStoreError {
         if matches!(source, redb::Error::Io(_) | redb::Error::PreviousIo) {
             let mut database = self.database.write();
+            if self.is_closed.load(Ordering::SeqCst) {
+                let source = Box::new(redb::Error::DatabaseClosed);
+                return ObjectStoreError::File { path: self.path.clone(), what, source };
+            }
             close(database.take());
             *database = catch_panics(|| open(&*self.disk, &self.path)).ok();
         }

@@ -194,6 +194,14 @@ impl ObjectStore {
         self.in_keys().into_iter().for_each(ObjectKeys::end_sweeps);
     }
 
+    /// Closes the file, for all clones, so that it can be opened again. Later uses of it fail.
+    /// Blocks until those that have begun are done.
+    pub fn close(&self) {
+        if let Backend::File(file) = &self.0.backend {
+            file.close();
+        }
+    }
+
     fn in_keys(&self) -> Option<&ObjectKeys> {
         if let Backend::Keys(keys) = &self.0.backend { Some(keys) } else { None }
     }

@@ -41,6 +41,17 @@ fn objects_survive_reopening() {
 }
 
 #[test]
+fn a_closed_file_is_not_taken_back_by_a_later_use() {
+    let directory = tempfile::tempdir().unwrap();
+    let closed = ObjectStore::open(directory.path(), 0).unwrap();
+    put(&closed, &some(3));
+    assert!(ObjectStore::open(directory.path(), 0).unwrap_err().is_in_use());
+    closed.close();
+    closed.named(b"last").unwrap_err();
+    assert_eq!(ObjectStore::open(directory.path(), 0).unwrap().named(b"last").unwrap(), Some(vec![3]));
+}
+
+#[test]
 fn a_sweep_deletes_unreferenced_objects() {
     let directory = tempfile::tempdir().unwrap();
     let objects = ObjectStore::open(directory.path(), 1 << 20).unwrap();

@@ -65,42 +65,61 @@ impl ServerDomain {
                 storage.store.clone(),
             ));
         }
-        let universes = match config.universes.enabled {
-            true => Some(Universes::open(store, &config.universes)?),
-            false => None,
-        };
-        if let Some(universes) = universes.clone() {
-            storage.tasks.spawn(methods::publish_universe_expirations(universes, hub.clone()));
-        }
-        let queue = config.jobs.enabled.then(|| JobQueue::new(store, &config.jobs, Random::from_system()));
-        if let Some(queue) = &queue {
-            queue.grant_lease_grace().await;
-            storage.tasks.spawn(queue.clone().run_maintenance());
-            storage.tasks.spawn(methods::publish_job_events(queue.clone(), topics.clone()));
-        }
         let job_audit = JobAuditTrail::new(storage.accounts.as_ref());
         storage.tasks.spawn(job_audit.clone().run_maintenance(store.clone()));
-        let research = open_research(config, storage, (queue.as_ref(), universes.as_ref()), &topics)?;
-        let proxy = proxy::start(sockets, config, storage).await?;
-        Ok(Self {
+        let mut domain = Self {
             hub,
             topics,
             remote_topics,
             topic_replicator,
-            universes,
-            queue,
+            universes: None,
+            queue: None,
             job_audit,
-            research,
+            research: None,
             limits,
             limit_checkpoints,
-            proxy,
-        })
+            proxy: None,
+        };
+        if let Err(error) = domain.open_optional(config, storage, sockets).await {
+            domain.abort_start().await;
+            return Err(error);
+        }
+        Ok(domain)
+    }
+
+    /// Opens the parts that can be disabled.
+    async fn open_optional(
+        &mut self,
+        config: &Config,
+        storage: &Storage,
+        sockets: Option<ProxySockets>,
+    ) -> Result<(), StartError> {
+        if config.universes.enabled {
+            let universes = self.universes.insert(Universes::open(&storage.store, &config.universes)?);
+            storage.tasks.spawn(methods::publish_universe_expirations(universes.clone(), self.hub.clone()));
+        }
+        if config.jobs.enabled {
+            let queue = self.queue.insert(JobQueue::new(&storage.store, &config.jobs, Random::from_system()));
+            queue.grant_lease_grace().await;
+            storage.tasks.spawn(queue.clone().run_maintenance());
+            storage.tasks.spawn(methods::publish_job_events(queue.clone(), self.topics.clone()));
+        }
+        let beside = (self.queue.as_ref(), self.universes.as_ref());
+        self.research = open_research(config, storage, beside, &self.topics)?;
+        self.proxy = proxy::start(sockets, config, storage).await?;
+        Ok(())
+    }
+
+    /// Closes what a start that has failed has opened, so that the program can try again.
+    pub(super) async fn abort_start(&self) {
+        self.hub.close();
+        self.close().await;
     }
 
     /// Stops, and writes what is in memory only. No request runs any more.
     pub(super) async fn close(&self) {
         if let Some(records) = &self.proxy {
-            records.proxy().stop();
+            records.proxy().close().await;
         }
         if let Some(universes) = &self.universes {
             universes.close().await;

@@ -5,6 +5,7 @@ mod builder;
 mod cluster;
 mod domain;
 mod dry_run;
+mod listening;
 mod live_options;
 mod proxy;
 mod registry;

@@ -1,40 +1,31 @@
 //! Starts a server in four stages: storage, domain, methods, listeners. Each one gets what the
 //! stages before it have built.
 
+use std::mem::take;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use thiserror::Error;
-use tracing::info;
 
 use super::builder::HeliosBuilder;
 use super::cluster::PortRelay;
 use super::domain::ServerDomain;
-use super::live_options::LiveOptions;
+use super::listening::listen;
 use super::proxy::ProxyError;
-use super::registry;
 use super::running::RunningServer;
 use super::storage::Storage;
-use super::topic_channels::TopicChannels;
 use super::workers::{self, JobHandler, JobWorkers};
-use crate::adapters::SessionArchive;
-use crate::config::{Config, RunningConfig};
-use crate::gateway::{self, ConsolePort, GatewayState};
-use crate::methods;
+use crate::config::Config;
 use ::cluster::Administrator;
 use ::proxy::{HttpCallError, ProxySockets};
 use accounts::{KeyRingError, OpenAccountsError};
-use hub::{Hub, SubscribeError};
-use identity::{Authenticator, StateTokens};
+use hub::SubscribeError;
 use jobs::JobType;
 use listener::{ListenError, ListeningSocket};
-use redis::{AtlasPort, AtlasSocket};
-use session::dispatch::{Registry, RegistryError};
-use session::{
-    Hooks, InvalidNamespace, Leadership, ServerState, SessionDeps, SessionStorage, Starlings, StateProvider,
-};
-use store::{Keyspace, OpenError, Store, StoreError};
+use session::dispatch::RegistryError;
+use session::{InvalidNamespace, Leadership};
+use store::{OpenError, Store, StoreError};
 use universes::OpenUniversesError;
 
 /// Why the server cannot start.
@@ -154,122 +145,48 @@ pub(super) async fn start_in_cluster(
 }
 
 async fn start_on(
-    builder: HeliosBuilder,
+    mut builder: HeliosBuilder,
     sockets: ServerSockets,
     cluster: Option<(Store, PortRelay, Administrator, Arc<dyn Leadership>)>,
 ) -> Result<RunningServer, StartError> {
-    let HeliosBuilder { config, sources, clock, hooks, methods: additions, providers, jobs, plugins } =
-        builder;
-    session::check_namespaces(&providers)?;
+    let (plugins, jobs) = (take(&mut builder.plugins), take(&mut builder.jobs));
+    let config = builder.config.clone();
+    session::check_namespaces(&builder.providers)?;
     check_jobs(&config, &jobs)?;
-    let ServerSockets { gateway: listener, atlas, console } = sockets;
-    let atlas = atlas.map(AtlasSocket::new);
-    let atlas = match &cluster {
-        Some((_, relay, ..)) => atlas.map(|socket| socket.in_cluster(Arc::new(relay.clone()))),
-        None => atlas,
-    };
     let proxy = config.proxy.enabled().then(|| ProxySockets::bind(&config.proxy)).transpose()?;
+    let split = |(store, relay, administrator, leadership)| ((store, administrator), (relay, leadership));
+    let (cluster, node) = cluster.map(split).unzip();
 
-    let (cluster, leadership) =
-        cluster.map(|(store, _, administrator, leadership)| ((store, administrator), leadership)).unzip();
-    let storage = Storage::open(&config, clock, cluster, &listener, plugins).await?;
-    let domain = ServerDomain::open(&config, &storage, proxy).await?;
-    let live = LiveOptions::new(&config, &domain.limits, &storage.store);
-    // The log has begun with the configuration of this process; a leader before may have had
-    // another.
-    live.put_into_effect(&config);
-    let private_paths = config.private_paths(sources.as_ref());
-    let putting = live.clone();
-    let kept_in = (&storage.store, &storage.audit);
-    let running =
-        RunningConfig::new(&config, sources, kept_in, move |config| putting.put_into_effect(config));
-    running.record_start().await;
-    let (registry, hooks) = registry::build((&config, &running), &storage, &domain, additions, hooks)?;
-    let application = (registry, hooks, providers);
-    let shared = Arc::new(server_state((&config, &live), &storage, &domain, application, leadership));
-    storage.tasks.spawn(methods::publish_metrics(domain.topics.clone(), Arc::downgrade(&shared)));
+    let storage = Storage::open(&config, builder.clock.clone(), cluster, &sockets.gateway, plugins).await?;
+    let error = match ServerDomain::open(&config, &storage, proxy).await {
+        Ok(domain) => match listen(builder, sockets, (&storage, &domain), node).await {
+            Ok(listening) => {
+                let workers = start_work(&config, (&storage, &domain), jobs);
+                return Ok(RunningServer::new(listening, storage, domain, workers));
+            }
+            Err(error) => {
+                domain.abort_start().await;
+                error
+            }
+        },
+        Err(error) => error,
+    };
+    storage.close().await;
+    Err(error)
+}
 
-    let mut gateway = gateway_state((&config, &live), &storage, &domain, shared);
-    gateway.private_paths = private_paths.into();
-    let open = |socket| {
-        let accounts = storage.accounts.as_ref();
-        AtlasPort::open(socket, &storage.store, &config.atlas, accounts, Keyspace::Application)
-    };
-    let atlas = match config.atlas.topics.is_empty() {
-        true => atlas,
-        false => atlas.map(|socket| with_topics(socket, &config.atlas.topics, &domain.hub)).transpose()?,
-    };
-    let port = atlas.map(|socket| open(socket.with_plugins(&storage.plugins))).transpose()?;
-    if let Some(port) = &port {
-        info!(address = %port.address(), tls = config.atlas.tls.enabled(), "the TCP port of the store is listening");
-    }
-    let listening = gateway::listen(&gateway, listener)?;
-    info!(address = %listening.address, tls = gateway.options.get().tls.enabled(), "listening");
-    let console = console.map(|socket| ConsolePort::open(socket, &gateway)).transpose()?;
-    let jobs = jobs.into_iter().chain(workers::research_handlers(&config, domain.research.as_ref()));
-    let workers = JobWorkers::start(domain.queue.as_ref(), jobs.collect());
+/// Starts the job workers, and the backups of a single server.
+fn start_work(
+    config: &Config,
+    (storage, domain): (&Storage, &ServerDomain),
+    jobs: Vec<JobHandler>,
+) -> JobWorkers {
     if storage.administrator.is_none() {
         let patience = || std::future::ready(Duration::ZERO);
         actix_rt::spawn(backup::run_schedule(config.backup.clone(), storage.store.clone(), patience));
     }
-    Ok(RunningServer::new((gateway, running), listening, (port, console), storage, domain, workers))
-}
-
-/// Lets Redis clients use topics as channels.
-fn with_topics(socket: AtlasSocket, topics: &[String], hub: &Hub) -> Result<AtlasSocket, StartError> {
-    let channels = Arc::default();
-    let topics = TopicChannels::open(hub, topics, &channels)?;
-    Ok(socket.with_topics(channels, Arc::new(topics)))
-}
-
-/// The state that all sessions share.
-fn server_state(
-    (config, live): (&Config, &LiveOptions),
-    storage: &Storage,
-    domain: &ServerDomain,
-    (registry, hooks, providers): (Registry, Hooks, Vec<StateProvider>),
-    leadership: Option<Arc<dyn Leadership>>,
-) -> ServerState {
-    let sessions = config
-        .sessions
-        .durable
-        .then(|| SessionArchive::new(&storage.store, &config.sessions, &storage.metrics));
-    ServerState::new(SessionDeps {
-        registry,
-        hooks,
-        hub: domain.hub.clone(),
-        metrics: Arc::clone(&storage.metrics),
-        clock: storage.clock.clone(),
-        options: live.connections.clone(),
-        session_options: config.sessions.clone(),
-        tokens: Arc::new(storage.tokens.clone()) as Arc<dyn StateTokens>,
-        providers,
-        storage: sessions.map(|archive| Arc::new(archive) as Arc<dyn SessionStorage>),
-        accounts: storage.accounts.clone().map(|accounts| Arc::new(accounts) as Arc<dyn Authenticator>),
-        leadership,
-    })
-}
-
-/// The state that all HTTP workers share.
-fn gateway_state(
-    (config, live): (&Config, &LiveOptions),
-    storage: &Storage,
-    domain: &ServerDomain,
-    shared: Arc<ServerState>,
-) -> GatewayState {
-    let starlings = Starlings::start(&shared);
-    domain.topics.recheck_restored(&shared);
-    let universes_max = domain.universes.as_ref().map(|_| config.universes.universes_max);
-    GatewayState::new(
-        shared,
-        starlings,
-        storage.store.clone(),
-        &live.gateway,
-        config.telemetry.metrics,
-        universes_max,
-        (&config.socket_io, &config.graphql, &config.console),
-    )
-    .with_plugins(&storage.plugins)
+    let jobs = jobs.into_iter().chain(workers::research_handlers(config, domain.research.as_ref()));
+    JobWorkers::start(domain.queue.as_ref(), jobs.collect())
 }
 
 /// Checks that the types of job handlers are valid and the job queue is enabled.

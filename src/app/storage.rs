@@ -65,7 +65,21 @@ impl Storage {
                 (store, None, port)
             }
         };
-        Ok(Self { administrator, metrics_port, ..Self::on_store(config, store, plugins).await? })
+        let opened = Self::on_store(config, store.clone(), plugins).await;
+        if opened.is_err() && administrator.is_none() {
+            // The tasks that were started end with it.
+            close_store(&store).await;
+        }
+        Ok(Self { administrator, metrics_port, ..opened? })
+    }
+
+    /// Ends the tasks of all stages, and frees the data directory and the port for metrics, unless
+    /// they belong to a node.
+    pub(super) async fn close(self) {
+        self.tasks.cancel();
+        if self.administrator.is_none() {
+            close_store(&self.store).await;
+        }
     }
 
     /// Opens what is in a store.
@@ -104,6 +118,12 @@ impl Storage {
             plugins,
             tasks,
         })
+    }
+}
+
+async fn close_store(store: &Store) {
+    if let Err(error) = store.close().await {
+        tracing::error!(%error, "the store was not closed cleanly");
     }
 }
 

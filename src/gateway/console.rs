@@ -35,6 +35,11 @@ impl ConsolePort {
     pub fn address(&self) -> SocketAddr {
         self.address
     }
+
+    /// Closes it. Unlike a drop, this waits until the address is free.
+    pub async fn close(self) {
+        self.handle.stop(false).await;
+    }
 }
 
 impl Drop for ConsolePort {

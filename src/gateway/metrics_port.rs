@@ -4,6 +4,7 @@
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
+use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use actix_http::error::DispatchError;
@@ -38,11 +39,12 @@ const ACCEPTED_AHEAD_MAX: usize = 8;
 const REQUEST: Duration = Duration::from_secs(1);
 const CONNECTION: Duration = Duration::from_secs(30);
 
-/// The open port. It closes when this is dropped.
+/// The open port. Once this is dropped, its address is free.
 #[derive(Debug)]
 pub struct MetricsPort {
     address: SocketAddr,
     server: ServerHandle,
+    thread: Option<JoinHandle<io::Result<()>>>,
 }
 
 #[derive(Clone)]
@@ -92,9 +94,10 @@ impl MetricsPort {
                 server.await
             })
         };
-        std::thread::Builder::new().name("helios-metrics".into()).spawn(run).map_err(ListenError::Start)?;
+        let thread =
+            thread::Builder::new().name("helios-metrics".into()).spawn(run).map_err(ListenError::Start)?;
         let gone = |_| ListenError::Start(io::ErrorKind::BrokenPipe.into());
-        Ok(Self { address, server: starting.recv().map_err(gone)? })
+        Ok(Self { address, server: starting.recv().map_err(gone)?, thread: Some(thread) })
     }
 
     /// The address on which it listens.
@@ -105,8 +108,9 @@ impl MetricsPort {
 
 impl Drop for MetricsPort {
     fn drop(&mut self) {
-        // The order is given by the call; only its end would have to be awaited.
+        // The order is given by the call. The thread does not wait for requests.
         drop(self.server.stop(false));
+        drop(self.thread.take().map(JoinHandle::join));
     }
 }
 

@@ -76,6 +76,7 @@ mod disconnected_sessions;
 mod disk_reserve;
 mod drain;
 mod drain_waiting;
+mod embedded_restart;
 mod embedding;
 mod fair_queueing;
 mod framing;

@@ -42,6 +42,7 @@ mod path;
 mod proxy;
 mod rules;
 mod shared;
+mod sockets;
 mod status;
 mod table;
 mod upstream;
@@ -55,5 +56,6 @@ pub use config::{
 };
 pub use health::{CircuitState, FailureOptions};
 pub use options::{AccessLog, ProxyOptions};
-pub use proxy::{Proxy, ProxySockets, ProxyStartError};
+pub use proxy::{Proxy, ProxyStartError};
+pub use sockets::ProxySockets;
 pub use status::{BackendState, BackendStatus, ProxyStatus, RouteStatus};

@@ -9,8 +9,7 @@ use prometheus::Registry;
 use thiserror::Error;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::Mutex;
-
-use listener::{CertificateStore, ListenError};
+use tokio_util::task::TaskTracker;
 
 use crate::config::{Backend, InvalidConfig, ProxyConfig, Route};
 use crate::connectors::{BadTls, connectors};
@@ -19,15 +18,11 @@ use crate::health::{maintain_health, probe};
 use crate::metrics::ProxyMetrics;
 use crate::options::ProxyOptions;
 use crate::shared::ProxyShared;
+use crate::sockets::ProxySockets;
 use crate::status::{BackendStatus, ProxyStatus};
 use crate::table::{Endpoints, RoutingTable};
 use crate::upstream::{Connector, IdleConnections, Resolver, follow_name, resolver};
 use crate::worker::{ProxyListener, ProxyWorker};
-
-/// The listening sockets of a proxy. They are bound before anything else is started, so that an
-/// address in use is found early.
-#[derive(Debug)]
-pub struct ProxySockets(Vec<ProxyListener>);
 
 /// A running proxy. It listens on threads of its own; dropping it ends all connections.
 #[derive(Debug)]
@@ -41,6 +36,8 @@ pub struct Proxy {
     /// The runtime of health checks.
     background: Handle,
     threads: Vec<JoinHandle<()>>,
+    /// The workers that have their listening sockets.
+    listening: TaskTracker,
     /// Held while the configuration is replaced.
     applying: Mutex<()>,
 }
@@ -61,28 +58,6 @@ pub enum ProxyStartError {
 
 /// How long a new configuration waits until the names in it are resolved.
 const NAMES: Duration = Duration::from_secs(1);
-
-impl ProxySockets {
-    /// Binds the addresses of the options.
-    ///
-    /// # Errors
-    /// If one is in use, or a certificate cannot be loaded.
-    pub fn bind(options: &ProxyOptions) -> Result<Self, ListenError> {
-        let mut listeners = Vec::new();
-        for (address, tls) in [(&options.listen, false), (&options.listen_tls, true)] {
-            let Ok(address) = address.parse::<SocketAddr>() else { continue };
-            let certificates = match tls {
-                true => Some(Arc::new(CertificateStore::open(&options.certificates, &["h2", "http/1.1"])?)),
-                false => None,
-            };
-            let bind = |source| ListenError::Bind { address, source };
-            let socket = listener::bind(address, 4_096).map_err(bind)?;
-            socket.set_nonblocking(true).map_err(bind)?;
-            listeners.push(ProxyListener { socket, certificates });
-        }
-        Ok(Self(listeners))
-    }
-}
 
 impl Proxy {
     /// Starts the threads. Connections are accepted as soon as a configuration was applied.
@@ -108,13 +83,18 @@ impl Proxy {
         let (health, named) = (Arc::clone(&shared), thread::Builder::new().name("proxy-health".into()));
         let health = named.spawn(move || runtime.block_on(maintain_health(health)));
         let mut threads = vec![health.map_err(ProxyStartError::Threads)?];
+        let listening = TaskTracker::new();
         for index in 0..workers {
             let listeners = listeners.iter().map(ProxyListener::try_clone).collect::<Result<Vec<_>, _>>();
             let (listeners, worker) = (
                 listeners.map_err(ProxyStartError::Threads)?,
                 ProxyWorker { index, shared: Arc::clone(&shared) },
             );
-            let run = move |runtime: &_| Arc::new(worker).run(runtime, listeners);
+            let token = listening.token();
+            let run = move |runtime: &_| {
+                Arc::new(worker).run(runtime, listeners);
+                drop(token);
+            };
             threads.push(
                 listener::spawn_worker(format!("proxy-{index}"), run).map_err(ProxyStartError::Threads)?,
             );
@@ -128,6 +108,7 @@ impl Proxy {
             resolver,
             background,
             threads,
+            listening,
             applying: Mutex::new(()),
         })
     }
@@ -294,6 +275,13 @@ impl Proxy {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         self.stop();
+    }
+
+    /// Like [`Proxy::stop`], and waits until its addresses are free.
+    pub async fn close(&self) {
+        self.stop();
+        self.listening.close();
+        self.listening.wait().await;
     }
 
     /// Closes all connections.

@@ -16,14 +16,14 @@ mod serving;
 mod store_port;
 mod supervisor;
 
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::time::Duration;
 
-use ::cluster::{ClusterError, ClusterNode, FollowerWrites};
+use ::cluster::{ClusterError, ClusterNode, FollowerWrites, Forwarded};
 use futures_util::future::OptionFuture;
 use thiserror::Error;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -48,6 +48,9 @@ const UNLOCK_WAIT: Duration = Duration::from_secs(5);
 
 /// Makes the server anew whenever this node becomes the leader.
 type MakeBuilder = dyn Fn() -> HeliosBuilder + Send + Sync;
+
+/// The sockets of the server, and that of the read port.
+type ClientSockets = (ServerSockets, Option<ListeningSocket>);
 
 /// Why a node cannot start, or has stopped.
 #[derive(Debug, Error)]
@@ -110,11 +113,10 @@ impl ClusterServer {
         let make_once = Arc::clone(&make);
         dry_run(&config, move || make_once()).await?;
         let metrics_port = MetricsPort::bind(&config.telemetry)?;
-        let bind = || Ok::<_, ListenError>((ServerSockets::bind(&config)?, ReadPort::bind(&config)?));
         // A balancer tries another node after a refused connection, but not after a 503. So if
         // probes have their own port, the others are only checked now, and opened after the start.
         check_client_ports(&config)?;
-        let early = metrics_port.is_none().then(bind).transpose()?;
+        let early = metrics_port.is_none().then(|| bind_client_ports(&config)).transpose()?;
         let clients = config.atlas.address().map_or_else(String::new, |address| address.to_string());
         let deps = StoreDeps::default();
         let gateway = early.as_ref().map(|(sockets, _)| &sockets.gateway);
@@ -122,7 +124,23 @@ impl ClusterServer {
         let (node, forwarded) =
             ClusterNode::start_with_leases(&config.cluster, &config.store, deps, &clients).await?;
         drop(starting);
-        let (sockets, read_socket) = early.map_or_else(bind, Ok)?;
+        let unlocked = node.unlocked();
+        let started = Self::serve(config, make, (node, forwarded), early, metrics_port).await;
+        if started.is_err() {
+            wait_for_unlock(&unlocked).await;
+        }
+        started
+    }
+
+    /// Opens the ports of a node that has started.
+    async fn serve(
+        config: Config,
+        make: Arc<MakeBuilder>,
+        (node, forwarded): (ClusterNode, mpsc::Receiver<Forwarded>),
+        early: Option<ClientSockets>,
+        metrics_port: Option<TcpListener>,
+    ) -> Result<Self, ClusterServerError> {
+        let (sockets, read_socket) = early.map_or_else(|| bind_client_ports(&config), Ok)?;
         let (address, atlas_address) = sockets.addresses()?;
         let read_address = read_socket.as_ref().map(ListeningSocket::address).transpose()?;
         tokio::spawn(run_topic_standby(node.calls()));
@@ -217,8 +235,7 @@ impl ClusterServer {
     pub async fn stop(self) -> Result<(), ClusterServerError> {
         let unlocked = self.unlocked.clone();
         let stopped = self.stop_before_exit().await;
-        // A disk that hangs must not keep the program from ending.
-        let _ = tokio::time::timeout(UNLOCK_WAIT, unlocked.cancelled()).await;
+        wait_for_unlock(&unlocked).await;
         stopped
     }
 
@@ -244,6 +261,15 @@ fn check_options(config: &Config) -> Result<(), ClusterServerError> {
         return Err(ClusterServerError::Option { key: "cluster.read_listen", text });
     }
     Ok(())
+}
+
+async fn wait_for_unlock(unlocked: &CancellationToken) {
+    // A disk that hangs must not keep the program from ending.
+    let _ = tokio::time::timeout(UNLOCK_WAIT, unlocked.cancelled()).await;
+}
+
+fn bind_client_ports(config: &Config) -> Result<ClientSockets, ListenError> {
+    Ok((ServerSockets::bind(config)?, ReadPort::bind(config)?))
 }
 
 fn check_client_ports(config: &Config) -> Result<(), ListenError> {

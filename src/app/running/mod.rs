@@ -11,6 +11,7 @@ use serde::Serialize;
 use tokio::task::JoinHandle;
 
 use super::domain::ServerDomain;
+use super::listening::Listening;
 use super::shutdown::{self, DrainOutcome};
 use super::storage::Storage;
 use super::workers::JobWorkers;
@@ -54,14 +55,12 @@ pub struct RunningServer {
 
 impl RunningServer {
     pub(super) fn new(
-        (gateway, config): (GatewayState, RunningConfig),
-        listening: GatewayServer,
-        (port, console): (Option<AtlasPort>, Option<ConsolePort>),
+        Listening { gateway, config, server, port, console }: Listening,
         storage: Storage,
         domain: ServerDomain,
         workers: JobWorkers,
     ) -> Self {
-        let GatewayServer { address, handle, server } = listening;
+        let GatewayServer { address, handle, server } = server;
         let server = actix_rt::spawn(server);
         Self {
             gateway,
@@ -255,7 +254,8 @@ impl RunningServer {
         })
     }
 
-    /// Stops without waiting for requests.
+    /// Stops without waiting for requests. Afterwards, its ports and its data directory are free
+    /// for another server.
     pub fn stop(mut self) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             self.stop_work().await;
@@ -279,13 +279,12 @@ impl RunningServer {
             if let Ok(Err(error)) = self.server.await {
                 tracing::error!(%error, "the server ended with an error");
             }
-            drop((self.port, self.console));
-            self.domain.close().await;
-            if self.storage.administrator.is_none()
-                && let Err(error) = self.gateway.store.close().await
-            {
-                tracing::error!(%error, "the store was not closed cleanly");
+            drop(self.port);
+            if let Some(console) = self.console {
+                console.close().await;
             }
+            self.domain.close().await;
+            self.storage.close().await;
         })
     }
 

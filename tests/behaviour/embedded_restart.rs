@@ -1,12 +1,15 @@
 //! A program that stops its server and starts another one on the same runtime, directory and ports.
 
 use std::net::{SocketAddr, TcpListener};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use actix_rt::System;
 use helios::app::{ClusterServer, Helios, HeliosBuilder};
 use helios::config::Config;
 use helios::dispatch::{Context, MethodError, NoParams};
+use helios::hub::TopicMetrics;
+use helios::plugins::PluginMetrics;
 use helios::testing::MockStarling;
 use serde_json::json;
 use tempfile::TempDir;
@@ -83,6 +86,30 @@ fn a_server_that_has_stopped_starts_again() {
             server.stop().await;
             place.assert_ports_are_free();
         }
+    });
+}
+
+#[test]
+fn a_server_that_has_stopped_is_freed_although_its_runtime_goes_on() {
+    System::new().block_on(async {
+        let place = Place::new();
+        let server = place.builder().start().await.unwrap();
+        let mut client = MockStarling::connect(&server.ws_url()).await;
+        client.subscribe("demo:news").await;
+        for (method, params) in [
+            ("services:provide", json!({ "methods": [{ "name": "shop:buy" }] })),
+            ("jobs:work", json!({ "worker": "w", "concurrency": 1 })),
+            ("kv:watch", json!({ "prefix": "" })),
+            ("plugins:set", json!({ "name": "audit", "enabled": true })),
+        ] {
+            client.request(method, params).await.unwrap();
+        }
+        // The store and the hub hold the metrics, and so does everything that holds one of them.
+        let metrics = Arc::downgrade(&server.metrics().group::<TopicMetrics>());
+        let of_plugins = Arc::downgrade(&server.metrics().group::<PluginMetrics>());
+        server.stop().await;
+        until("its last part is freed", || metrics.strong_count() == 0).await;
+        until("its plugins are freed", || of_plugins.strong_count() == 0).await;
     });
 }
 

@@ -7,8 +7,8 @@
 
 use std::cell::RefCell;
 use std::collections::{HashMap, VecDeque};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use foldhash::fast::RandomState;
@@ -74,8 +74,8 @@ const BYTES_PER_YIELD: usize = 16 << 20;
 const BACKLOG_RETRY: Duration = Duration::from_millis(10);
 
 thread_local! {
-    /// The shards of this thread, one for each hub.
-    static THREAD_SHARDS: RefCell<Vec<(usize, Arc<Shard>)>> = const { RefCell::new(Vec::new()) };
+    /// The shards of this thread, one for each hub. Weak: a thread can outlive its server.
+    static THREAD_SHARDS: RefCell<Vec<(usize, Weak<Shard>)>> = const { RefCell::new(Vec::new()) };
 }
 
 impl Hub {
@@ -83,8 +83,8 @@ impl Hub {
     pub(super) fn shard_of_thread(&self) -> Arc<Shard> {
         let me = Arc::as_ptr(&self.0) as usize;
         let known = THREAD_SHARDS.with_borrow_mut(|here| {
-            here.retain(|(_, shard)| !shard.closed.load(Ordering::SeqCst));
-            here.iter().find(|(hub, _)| *hub == me).map(|(_, shard)| Arc::clone(shard))
+            here.retain(|(_, shard)| shard.upgrade().is_some_and(|it| !it.closed.load(Ordering::SeqCst)));
+            here.iter().find(|(hub, _)| *hub == me).and_then(|(_, shard)| shard.upgrade())
         });
         known.unwrap_or_else(|| {
             let shard = Arc::new(Shard {
@@ -95,7 +95,7 @@ impl Hub {
                 closed: AtomicBool::new(false),
             });
             self.0.shards.write().push(Arc::clone(&shard));
-            THREAD_SHARDS.with_borrow_mut(|here| here.push((me, Arc::clone(&shard))));
+            THREAD_SHARDS.with_borrow_mut(|here| here.push((me, Arc::downgrade(&shard))));
             actix_rt::spawn(Arc::clone(&shard).run());
             shard
         })

@@ -54,6 +54,13 @@ pub struct PluginReview {
     pub error: Option<String>,
 }
 
+impl Drop for PluginsInner {
+    /// The task that delivers the events of a plugin holds it.
+    fn drop(&mut self) {
+        self.slots.load().iter().for_each(|slot| slot.retire());
+    }
+}
+
 impl Plugins {
     /// Loads the plugins of a server: the built-in ones, those that are compiled in, and those of
     /// the directory. What cannot be loaded is listed with its problem.

@@ -209,26 +209,33 @@ impl HttpConnections {
 
     /// Enforces the write timeout: closes connections whose clients do not read their responses.
     pub(super) async fn enforce_write_timeouts(self) {
-        loop {
+        let inner = Arc::downgrade(&self.0);
+        drop(self);
+        while let Some(connections) = inner.upgrade().map(Self) {
+            connections.close_blocked();
+            drop(connections);
             tokio::time::sleep(Duration::from_secs(1)).await;
-            let (now_ms, longest) = (self.now_ms(), self.0.options.get().write_timeout.as_ms());
-            if longest == 0 {
-                continue;
-            }
-            let mut table = self.0.table.lock();
-            let stuck = |socket: &Arc<HttpConnection>| match socket.write_blocked_ms.load(Ordering::Relaxed) {
-                0 => false,
-                since => now_ms.saturating_sub(since) > longest,
-            };
-            let stuck: Vec<_> =
-                table.sockets.iter().filter(|(_, it)| stuck(it)).map(|(_, it)| Arc::clone(it)).collect();
-            for socket in stuck {
-                table.remove(&socket);
-                socket.close();
-            }
-            drop(table);
-            self.0.slot_freed.notify_waiters();
         }
+    }
+
+    fn close_blocked(&self) {
+        let (now_ms, longest) = (self.now_ms(), self.0.options.get().write_timeout.as_ms());
+        if longest == 0 {
+            return;
+        }
+        let mut table = self.0.table.lock();
+        let stuck = |socket: &Arc<HttpConnection>| match socket.write_blocked_ms.load(Ordering::Relaxed) {
+            0 => false,
+            since => now_ms.saturating_sub(since) > longest,
+        };
+        let stuck: Vec<_> =
+            table.sockets.iter().filter(|(_, it)| stuck(it)).map(|(_, it)| Arc::clone(it)).collect();
+        for socket in stuck {
+            table.remove(&socket);
+            socket.close();
+        }
+        drop(table);
+        self.0.slot_freed.notify_waiters();
     }
 }
 

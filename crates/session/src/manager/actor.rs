@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
-use actix::{Actor, AsyncContext, Context, Handler, MessageResult};
+use actix::{Actor, ActorContext, AsyncContext, Context, Handler, MessageResult};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::AdmissionError;
@@ -85,7 +85,11 @@ impl Actor for StarlingsManager {
 
     fn started(&mut self, ctx: &mut Context<Self>) {
         ctx.set_mailbox_capacity(MAILBOX);
-        ctx.run_interval(TICK, |manager, _| {
+        ctx.run_interval(TICK, |manager, ctx| {
+            // This timer would keep the actor, and so the server, for as long as the runtime.
+            if !ctx.connected() {
+                return ctx.stop();
+            }
             manager.end_expired_sessions();
             manager.shared.missed_messages.expire(Instant::now());
         });

@@ -162,6 +162,8 @@ class Starling:
         self._reconnect_after: float | None = None
         self._opened: asyncio.Future[None] | None = None
         self._runner: asyncio.Task[None] | None = None
+        self._closing: set[asyncio.Task[None]] = set()
+        """Former runners, until their sockets are closed."""
         self._socket: ClientConnection | None = None
         self._unconfirmed: list[tuple[str, Any]] = []
         self._lost_registrations = False
@@ -192,7 +194,10 @@ class Starling:
         await self.close()
 
     async def connect(self) -> None:
-        """Connects, and retries until it succeeds. Raises if the server refuses the client."""
+        """Connects, and retries until it succeeds. Raises if the server refuses the client.
+
+        If this call is cancelled, the client goes on trying until `close`.
+        """
         if self._runner is None or self._runner.done():
             self._opened = asyncio.get_running_loop().create_future()
             self._runner = asyncio.create_task(self._run())
@@ -210,9 +215,16 @@ class Starling:
             runner, self._runner = self._runner, None
             for task in filter(None, [runner, *(self._tasks - {asyncio.current_task()})]):
                 task.cancel()
+            if runner:
+                self._closing.add(runner)
+                runner.add_done_callback(self._closing.discard)
             self._stop(ConnectionLost("the client was closed"))
-        if runner:
-            await asyncio.gather(runner, return_exceptions=True)
+        await self._wait_for_closing()
+
+    async def _wait_for_closing(self) -> None:
+        # Unlike `gather`, this passes no cancellation on: a second one would leave the socket open.
+        if self._closing:
+            await asyncio.wait(self._closing)
 
     def _stop(self, error: Exception) -> None:
         self.connected = False
@@ -226,6 +238,7 @@ class Starling:
             self._opened.exception()
 
     async def _run(self) -> None:
+        await self._wait_for_closing()
         limit = self._backoff[0]
         while True:
             started = time.monotonic()

@@ -11,6 +11,7 @@ from unittest.mock import patch
 import uvloop
 from helios_client import HeliosError, RequestError, RequestTimeout, Starling, Worker, messages
 from websockets.asyncio.server import ServerConnection, serve
+from websockets.protocol import State
 
 from .support import Proxy, Server, until
 
@@ -527,6 +528,24 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         proxy.cut()
         with self.assertRaisesRegex(HeliosError, "call connect"):
             await client.request("demo:echo", 1)
+
+    async def test_a_client_connects_again_while_its_last_socket_is_closing(self) -> None:
+        _, proxy = await self.start()
+        client = await self.client(proxy.url)
+        proxy.freeze()
+        with self.assertRaises(TimeoutError):
+            await asyncio.wait_for(client.close(), 0.1)
+        await asyncio.wait_for(client.connect(), 15)
+        self.assertEqual(await client.request("demo:echo", 1), 1)
+
+    async def test_a_close_that_is_cancelled_in_the_closing_handshake_still_closes_the_socket(self) -> None:
+        _, proxy = await self.start()
+        client = await self.client(proxy.url, heartbeat=0)
+        proxy.freeze()
+        closing, socket = asyncio.create_task(client.close()), client._socket
+        await until("it waits for the close frame", lambda: socket.state is not State.OPEN)
+        closing.cancel()
+        await until("the socket is closed", lambda: socket.state is State.CLOSED)
 
     async def test_the_login_outlives_a_new_password_and_a_lost_session(self) -> None:
         _, proxy = await self.start("serve", HELIOS__AUTH__BCRYPT_COST="4", **ADMIN)

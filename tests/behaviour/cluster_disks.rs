@@ -251,12 +251,17 @@ fn a_start_deletes_the_snapshots_and_backups_that_a_crash_has_left_unfinished() 
     let mut cluster = Cluster::start("atlas", LATE_ELECTIONS);
     cluster.leader();
     cluster.kill(2);
-    let left =
-        ["dump-00000000000000000007.rdb.tmp", "backup-staging/dump", "backup-by-hand/dump", "notes.tmp"];
+    let left = [
+        "dump-00000000000000000007.rdb.tmp",
+        "backup-staging/dump",
+        "backup-by-hand/dump",
+        ".helios-backup-0/LOCK",
+        "notes.tmp",
+    ];
     let left = left.map(|name| cluster.members[2].directory.join(name));
     for path in &left {
         fs::create_dir_all(path.parent().unwrap()).and_then(|()| fs::write(path, "half")).unwrap();
     }
     cluster.run(2);
-    assert_eq!(left.map(|path| path.exists()), [false, false, false, true]);
+    assert_eq!(left.map(|path| path.exists()), [false, false, false, false, true]);
 }

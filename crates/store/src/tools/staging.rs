@@ -1,5 +1,5 @@
-//! Staging directories, in which a command has the files of an encrypted or remote backup. They are
-//! not encrypted there, so what a killed command has left is removed by the next one.
+//! Staging directories, in which a command or a server has the files of an encrypted or remote
+//! backup. They are not encrypted there, so what a killed process has left is removed by the next.
 
 use std::fs::{self, DirEntry, File};
 use std::os::unix::fs::MetadataExt;
@@ -33,9 +33,12 @@ impl BackupStaging {
         let directory = parent.join(format!("{PREFIX}{:016x}", Random::from_system().next_u64()));
         private::make_dir(&directory).map_err(ToolError::io(&directory, "created"))?;
         let (path, mut staging) = (directory.join(LOCK), Self { directory, lock: None });
-        let lock = File::create_new(&path).map_err(ToolError::io(&path, "created"))?;
+        // It gets its name once it is locked: until then, it would look abandoned.
+        let new = path.with_extension("new");
+        let lock = File::create_new(&new).map_err(ToolError::io(&new, "created"))?;
         // If the file system has no locks, nobody else gets one either.
         let _ = staging.lock.insert(lock).try_lock();
+        fs::rename(&new, &path).map_err(ToolError::io(&path, "created"))?;
         Ok(staging)
     }
 
@@ -69,7 +72,5 @@ fn is_abandoned(entry: &DirEntry) -> bool {
     let path = entry.path();
     is_staging(&path)
         && entry.metadata().is_ok_and(|it| it.is_dir() && it.uid() == rustix::process::geteuid().as_raw())
-        // Before that, its command may not have taken the lock yet.
-        && path.join(FILES).exists()
         && File::options().write(true).open(path.join(LOCK)).is_ok_and(|lock| lock.try_lock().is_ok())
 }

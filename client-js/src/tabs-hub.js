@@ -42,11 +42,17 @@ export class TabHub {
   constructor(urls, options, items) {
     /** @type {Set<TabConnection>} the one that was used last is the last */
     this.tabs = new Set();
+    /** The ports of tabs that wait for the connection. @type {Set<MessagePort>} */
+    this.arriving = new Set();
+    /** What has changed in the storage, null if removed. Only tabs can write it. @type {Map<string, string | null>} */
+    this.changes = new Map();
     const stored = new Map(items);
     const save = (/** @type {string} */ key, /** @type {string | null} */ value) => {
       if (value === null) stored.delete(key);
       else stored.set(key, value);
+      this.changes.set(key, value);
       this.tell({ store: [key, value] });
+      for (const port of this.arriving) port.postMessage({ store: [key, value] });
       if (key.startsWith('helios:account:')) this.notify('tabs:account', this.account);
     };
     const storage = {
@@ -128,12 +134,17 @@ export class TabHub {
    * @param {string} id of the tab
    */
   async accept(port, protocols, id) {
+    // There may have been no tab. Connecting can use up a refresh token, so this one must not miss the next.
+    for (const store of this.changes) port.postMessage({ store });
+    this.arriving.add(port);
     try {
       await this.client.connect();
       if (!this.client.hello) await this.client.events.once('hello');
     } catch (error) {
       const { closeCode = 1006, reason = '' } = /** @type {any} */ (error).details ?? {};
       return port.postMessage({ close: { code: closeCode, reason } });
+    } finally {
+      this.arriving.delete(port);
     }
     const tab = new TabConnection(this, port, protocols.includes(msgpack.subprotocol) ? msgpack : json, id);
     this.tabs.add(tab);

@@ -10,6 +10,7 @@ import { TabHub } from '../src/tabs-hub.js';
 import { cable } from './cable.js';
 import { clients } from './clients.js';
 import { startServer, until } from './helper.js';
+import { memory } from './tabs.js';
 
 let server;
 const { connected, crashing, open, cables } = clients(() => server);
@@ -27,13 +28,13 @@ async function openTab(url, options) {
 }
 
 /** A hub, and its first tab. `shared` is the client of the hub. */
-async function startHub(url, options) {
-  const hub = new TabHub([url], { ...FAST, WebSocket: NodeWebSocket, ...options }, []);
+async function startHub(url, options, storage = null) {
+  const hub = new TabHub([url], { ...FAST, WebSocket: NodeWebSocket, ...options }, [...(storage?.items ?? [])]);
   globalThis.SharedWorker = class {
     port = { postMessage: ({ protocols, id }, [port]) => hub.accept(port, protocols, id) };
   };
   open.push(hub.client);
-  const tab = await openTab(url);
+  const tab = await openTab(url, { storage });
   await until('the hub has a token', () => hub.client.session.token);
   return { tab, shared: hub.client };
 }
@@ -97,22 +98,48 @@ test('a subscription that the server refuses fails in the tab, after one request
   assert.deepEqual(methods.filter(Boolean), ['topic:subscribe']);
 });
 
+/** Holds back the publications of a topic before the hub. `pass` lets them and later ones through. */
+function holdBack(shared, topic) {
+  const [hubs, late] = [shared.subscription(topic), []];
+  hubs.receive = (publication) => void late.push(publication);
+  const pass = () => {
+    delete hubs.receive;
+    late.splice(0).forEach((publication) => hubs.receive(publication));
+  };
+  return { late, pass };
+}
+
 test('a tab gets no publication twice if the history is ahead of the subscription of the hub', async () => {
-  const [topic, publisher, seen, late] = ['demo:ahead', await connected(), [], []];
+  const [topic, publisher, seen] = ['demo:ahead', await connected(), []];
   const { line, shared, subscription, seen: first } = await subscribedTab(topic);
   const since = subscription.position;
   await publisher.publish(topic, 1);
   await until('the hub has it', () => first.length);
-  const hubs = shared.subscription(topic);
-  hubs.receive = (publication) => void late.push(publication);
+  const { late, pass } = holdBack(shared, topic);
   await publisher.publish(topic, 2);
   await until('the next one is on its way', () => late.length);
   await (await openTab(line.url)).subscribe(topic, (data) => seen.push(data), { since }).ready;
-  delete hubs.receive;
-  hubs.receive(late[0]);
+  pass();
   await publisher.publish(topic, 3);
   await until('the last one arrives', () => seen.includes(3));
   assert.deepEqual(seen, [1, 2, 3]);
+});
+
+test('what the hub stores before it has a connection for a tab reaches the storage of that tab', async (t) => {
+  const own = await startServer(['serve'], { HELIOS__AUTH__BCRYPT_COST: '4' });
+  t.after(() => own.stop());
+  const [storage, key] = [memory(), `helios:account:${own.url}`];
+  const earlier = await connected({ storage }, own.url);
+  await earlier.account.register('ann', 'correct horse');
+  await earlier.account.login('ann', 'correct horse');
+  earlier.disconnect();
+  storage.setItem(key, JSON.stringify({ ...JSON.parse(storage.getItem(key)), expiresAt: 0 }));
+  const { shared } = await startHub(own.url, {}, storage);
+  assert.notEqual(shared.account.accessToken, earlier.account.accessToken);
+  const [late, tokenIn] = [memory(), (of) => JSON.parse(of.getItem(key))?.accessToken];
+  assert.equal(tokenIn(storage), shared.account.accessToken);
+  await openTab(own.url, { storage: late });
+  assert.equal(tokenIn(late), shared.account.accessToken);
 });
 
 /** The topics of the notifications that are reported to a tab as unconfirmed. */

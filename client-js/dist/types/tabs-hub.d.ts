@@ -8,6 +8,10 @@ export class TabHub {
     constructor(urls: string[], options: import("./options.js").PartialOptions, items: [string, string][]);
     /** @type {Set<TabConnection>} the one that was used last is the last */
     tabs: Set<TabConnection>;
+    /** The ports of tabs that wait for the connection. @type {Set<MessagePort>} */
+    arriving: Set<MessagePort>;
+    /** What has changed in the storage, null if removed. Only tabs can write it. @type {Map<string, string | null>} */
+    changes: Map<string, string | null>;
     client: Starling<{}, {}>;
     topics: TabTopics;
     outbox: TabOutbox;

@@ -2,8 +2,9 @@
 import { StarlingError } from './errors.js';
 
 /**
- * What a tab wants of a topic. `held` are publications that arrive before the tab has its answer.
- * @typedef {{ filter: Record<string, string | string[]>, presence: boolean, held: Publication[] | null }} TabInterest
+ * What a tab wants of a topic. `held` are publications that arrive before the tab has its answer. `ahead` is
+ * the position of the tab, as long as the shared subscription has not reached it.
+ * @typedef {{ filter: Record<string, string | string[]>, presence: boolean, held: Publication[] | null, ahead?: string }} TabInterest
  * @typedef {import('./subscriptions.js').Publication} Publication
  * @typedef {import('./tabs-hub.js').TabConnection} TabConnection
  */
@@ -43,6 +44,7 @@ export class TabTopics {
       const position = subscription.seen;
       // The position of a pattern says nothing about what was missed.
       const isCurrent = !since || (since === position && !topic.includes('*'));
+      if (since && isCurrent) interest.held = [];
       const answer = isCurrent ? { topic, position, ...(since ? { recovered: true, replayed: 0 } : {}) } : await this.replay(topic, since, interest);
       // An answer would release what is held for the later request.
       if (interests.has(tab) && interests.get(tab) !== interest) throw new StarlingError('METHOD_BUSY', 'the tab has subscribed again');
@@ -117,7 +119,8 @@ export class TabTopics {
     }
     // The history may be ahead of the subscription, which still delivers the rest.
     const seen = this.client.subscription(topic)?.seen ?? null;
-    const arrived = [since, ...missed.map(({ position }) => position)].indexOf(seen);
+    if (precedes(seen, since)) interest.ahead = since;
+    const arrived = interest.ahead ? 0 : [since, ...missed.map(({ position }) => position)].indexOf(seen);
     if (arrived >= 0) missed.length = arrived;
     const held = interest.held ?? [];
     const known = held.map(({ position }) => position).lastIndexOf(missed.at(-1)?.position ?? since);
@@ -154,7 +157,12 @@ export class TabTopics {
    * @param {string} name
    * @param {Publication} publication
    */
-  deliver(tab, { filter }, name, { topic, data, ...published }) {
+  deliver(tab, interest, name, { topic, data, ...published }) {
+    const { filter, ahead } = interest;
+    if (ahead && precedes(published.position, ahead)) return;
+    // Later ones at the same position are ephemeral.
+    interest.ahead = undefined;
+    if (ahead && published.position === ahead) return;
     const { [PUBLISHER]: publisher, ...tags } = published.tags;
     const wanted = Object.entries(filter).every(([tag, texts]) => [texts].flat().includes(tags[tag]));
     if (!wanted || publisher === tab.id) return;
@@ -210,6 +218,16 @@ export class TabTopics {
     this.interests.delete(topic);
     void this.client.subscription(topic)?.unsubscribe();
   }
+}
+
+/**
+ * Whether a position is before another one of the same history.
+ * @param {string | null | undefined} position
+ * @param {string} other
+ */
+function precedes(position, other) {
+  const [[epoch, offset], [otherEpoch, otherOffset]] = [position ?? '', other].map((text) => text.split('-'));
+  return epoch === otherEpoch && parseInt(offset, 16) < parseInt(otherOffset, 16);
 }
 
 /** A topic may have no presence. After a temporary error, the tab subscribes again. @param {any} error */

@@ -125,6 +125,25 @@ test('a tab gets no publication twice if the history is ahead of the subscriptio
   assert.deepEqual(seen, [1, 2, 3]);
 });
 
+for (const [when, presence] of [['during its request', true], ['after its request', false]]) {
+  test(`a tab does not get the publications before its position if they reach the hub ${when}`, async () => {
+    const [topic, publisher, seen] = [`demo:behind_${presence}`, await connected(), []];
+    const { line, shared } = await subscribedTab(topic, { presence });
+    const { late, pass } = holdBack(shared, topic);
+    await publisher.publish(topic, 1);
+    const { position: since } = await publisher.publish(topic, 2);
+    await until('they are on their way', () => late.length === 2);
+    const tab = await openTab(line.url);
+    if (presence) shared.events.on('frame', ({ data }) => data.includes('"topic:presence"') && pass());
+    await tab.subscribe(topic, (data) => seen.push(data), { since, presence }).ready;
+    if (!presence) pass();
+    await publisher.publish(topic, 'typing', { history: false });
+    await publisher.publish(topic, 3);
+    await until('the last one arrives', () => seen.includes(3));
+    assert.deepEqual(seen, ['typing', 3]);
+  });
+}
+
 test('what the hub stores before it has a connection for a tab reaches the storage of that tab', async (t) => {
   const own = await startServer(['serve'], { HELIOS__AUTH__BCRYPT_COST: '4' });
   t.after(() => own.stop());

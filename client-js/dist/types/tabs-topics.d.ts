@@ -67,7 +67,7 @@ export class TabTopics {
      * @param {string} name
      * @param {Publication} publication
      */
-    deliver(tab: TabConnection, { filter }: TabInterest, name: string, { topic, data, ...published }: Publication): void;
+    deliver(tab: TabConnection, interest: TabInterest, name: string, { topic, data, ...published }: Publication): void;
     /**
      * @param {string} name
      * @param {string} topic
@@ -93,18 +93,22 @@ export class TabTopics {
     end(topic: string): void;
 }
 /**
- * What a tab wants of a topic. `held` are publications that arrive before the tab has its answer.
+ * What a tab wants of a topic. `held` are publications that arrive before the tab has its answer. `ahead` is
+ * the position of the tab, as long as the shared subscription has not reached it.
  */
 export type TabInterest = {
     filter: Record<string, string | string[]>;
     presence: boolean;
     held: Publication[] | null;
+    ahead?: string;
 };
 /**
- * What a tab wants of a topic. `held` are publications that arrive before the tab has its answer.
+ * What a tab wants of a topic. `held` are publications that arrive before the tab has its answer. `ahead` is
+ * the position of the tab, as long as the shared subscription has not reached it.
  */
 export type Publication = import("./subscriptions.js").Publication;
 /**
- * What a tab wants of a topic. `held` are publications that arrive before the tab has its answer.
+ * What a tab wants of a topic. `held` are publications that arrive before the tab has its answer. `ahead` is
+ * the position of the tab, as long as the shared subscription has not reached it.
  */
 export type TabConnection = import("./tabs-hub.js").TabConnection;

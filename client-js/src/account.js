@@ -263,7 +263,12 @@ export class Account {
     const { client } = this;
     const { connection, session } = client;
     const token = (this.unrevoked ??= this.login_?.refreshToken ?? this.accessToken);
-    const response = client.request(method, {}, { idempotent: true });
+    /** A crash of the server must not leave the login valid. @type {() => Promise<unknown>} */
+    const send = () => client.request(method, {}, { idempotent: true }).catch((error) => {
+      if (error.code === 'REQUEST_INTERRUPTED') return send();
+      throw error;
+    });
+    const response = send();
     const revoked = response.catch((error) => {
       // The session has no login, at most an API key: the login has ended, or the session is a new one, as in a retry.
       if (error.code === 'UNAUTHENTICATED' || (token && error.code === 'PERMISSION_DENIED')) return token && client.request('auth:revoke', { token }, { idempotent: true });

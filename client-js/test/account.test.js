@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { after, before, test } from 'node:test';
 
-import { Starling } from '../src/node.js';
+import { Starling, StarlingError } from '../src/node.js';
 import { cable } from './cable.js';
 import { root, startServer, until } from './helper.js';
 import { locks, memory, withGlobals } from './tabs.js';
@@ -293,6 +293,17 @@ test('a logout revokes its login if the session is lost on its way, also if the 
   await done;
   assert.equal(await statusOf(accessToken), 401);
 });
+
+for (const method of ['logout', 'logoutAll']) {
+  test(`a ${method} that a crash has interrupted is sent again`, async (t) => {
+    const { client } = await somebody();
+    t.after(() => client.disconnect());
+    const { accessToken } = client.account;
+    t.mock.method(client, 'request').mock.mockImplementationOnce(() => Promise.reject(new StarlingError('REQUEST_INTERRUPTED', 'a crash')));
+    await client.account[method]();
+    assert.equal(await statusOf(accessToken), 401);
+  });
+}
 
 test('a login that has timed out does not leave the session logged in', async (t) => {
   const { client, name } = await somebody();

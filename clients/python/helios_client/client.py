@@ -418,6 +418,9 @@ class Starling:
             return True
         except BaseException as error:
             code = error.code if isinstance(error, RequestError) else None
+            if code == "REQUEST_INTERRUPTED":
+                # A crash of the server must not leave the login valid.
+                return await self._log_session_out()
             # The second is the answer to an API key.
             if code == "UNAUTHENTICATED" or (code == "PERMISSION_DENIED" and self.account.unrevoked):
                 return False

@@ -356,6 +356,21 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         with self.assertRaisesRegex(RequestError, "revoked"):
             await client.request("auth:authenticate", {"accessToken": token})
 
+    async def test_a_logout_that_a_crash_has_interrupted_is_sent_again(self) -> None:
+        server, _ = await self.start("serve", **ADMIN)
+        client = await self.client(server.url)
+        await client.login("root", "root password")
+        token = client.account.access_token
+
+        def interrupted(*_: object, **__: object) -> None:
+            del client.request
+            raise RequestError("REQUEST_INTERRUPTED", "a crash")
+
+        client.request = interrupted
+        await client.logout()
+        with self.assertRaisesRegex(RequestError, "revoked"):
+            await client.request("auth:authenticate", {"accessToken": token})
+
     async def test_nothing_runs_anonymously_in_a_new_session_whose_login_fails_for_the_moment(self) -> None:
         _, proxy = await self.start("serve", **ADMIN)
         client = await self.client(proxy.url)

@@ -139,6 +139,23 @@ async fn a_token_that_ends_and_is_not_replaced_closes_the_socket_and_keeps_the_s
 }
 
 #[tokio::test]
+async fn a_token_that_has_ended_during_a_disconnect_is_reported_after_the_resume() {
+    let server = server_with(|config| {
+        config.auth.access_lifetime = SHORT_LIFETIME;
+        config.auth.grace = DurationOption::secs(60);
+    });
+    let access_token = text(&logged_in(&server, "ann").await["accessToken"]);
+    let mut peer = peer_of(&server, &access_token).await;
+    let token = text(&peer.request("starling:state", &Value::Null).await.unwrap()["token"]);
+    drop(peer);
+    reported(&mut peer_of(&server, &access_token).await, "auth:expired").await;
+    let resume = Some(Resume { token, ..Resume::default() });
+    let mut back = server.connect(&ClientOptions { resume, ..ClientOptions::default() }).await;
+    let expired = reported(&mut back, "auth:expired").await;
+    assert!(expired["graceMs"].as_u64().is_some_and(|left| (1..60_000).contains(&left)), "{expired}");
+}
+
+#[tokio::test]
 async fn plain_peers_are_closed_when_their_token_ends() {
     let server = server_with(|config| {
         config.auth.access_lifetime = SHORT_LIFETIME;

@@ -200,13 +200,18 @@ impl Session {
         self.schedule_write();
     }
 
-    /// If the access token expired while the session was disconnected, the new connection gets what
-    /// is left of the grace period.
+    /// If the access token expired while the session was disconnected, the new connection is
+    /// warned, and gets what is left of the grace period.
     pub(super) fn schedule_expiry(&self) {
         let Some(accounts) = &self.shared.accounts else { return };
         let end = self.principal().account().and_then(|account| account.proof.expires_at());
-        if let Some(at) = end.filter(|at| *at <= self.shared.clock.now_ms()) {
-            self.shared.account_sessions.close_at(at + accounts.grace_ms(), self.id);
+        let Some(at) = end else { return };
+        let (now_ms, closes_at) = (self.shared.clock.now_ms(), at.saturating_add(accounts.grace_ms()));
+        if (at..closes_at).contains(&now_ms) {
+            self.warn_of_expiry(closes_at - now_ms);
+        }
+        if at <= now_ms {
+            self.shared.account_sessions.close_at(closes_at, self.id);
         }
     }
 }

@@ -95,7 +95,7 @@ export class Account {
     await this.endLogin('auth:logout');
   }
 
-  /** Logs out everywhere. If it rejects with `UNAUTHENTICATED`, only this login has ended: log in to end the others. */
+  /** Logs out everywhere. After `UNAUTHENTICATED` or `REQUEST_INTERRUPTED`, only this login has surely ended: log in to end the others. */
   async logoutAll() {
     await this.endLogin('auth:logoutAll');
   }
@@ -263,19 +263,17 @@ export class Account {
     const { client } = this;
     const { connection, session } = client;
     const token = (this.unrevoked ??= this.login_?.refreshToken ?? this.accessToken);
-    /** A crash of the server must not leave the login valid. @type {() => Promise<unknown>} */
-    const send = () => client.request(method, {}, { idempotent: true }).catch((error) => {
-      if (error.code === 'REQUEST_INTERRUPTED') return send();
-      throw error;
-    });
-    const response = send();
+    const response = client.request(method, {}, { idempotent: true });
     const revoked = response.catch((error) => {
-      // The session has no login, at most an API key: the login has ended, or the session is a new one, as in a retry.
-      if (error.code === 'UNAUTHENTICATED' || (token && error.code === 'PERMISSION_DENIED')) return token && client.request('auth:revoke', { token }, { idempotent: true });
-      // On the server, the session still belongs to the account: the next connection starts a new one.
-      session?.forget();
-      if (connection.socket) connection.drop();
-      throw error;
+      // Otherwise the session has no login, at most an API key: the login has ended, or the session is a new one, as in a retry.
+      if (error.code !== 'UNAUTHENTICATED' && !(token && error.code === 'PERMISSION_DENIED')) {
+        // On the server, the session still belongs to the account: the next connection starts a new one.
+        session?.forget();
+        if (connection.socket) connection.drop();
+        // A crash of the server must not leave the login valid.
+        if (error.code !== 'REQUEST_INTERRUPTED') throw error;
+      }
+      return token && client.request('auth:revoke', { token }, { idempotent: true });
     });
     // If the page is reloaded before the server knows, it must not resume the session of the account.
     session?.storage?.removeItem(session.key);

@@ -295,13 +295,15 @@ test('a logout revokes its login if the session is lost on its way, also if the 
 });
 
 for (const method of ['logout', 'logoutAll']) {
-  test(`a ${method} that a crash has interrupted is sent again`, async (t) => {
+  test(`a ${method} that a crash has interrupted revokes its login, and leaves the session that had it`, async (t) => {
     const { client } = await somebody();
     t.after(() => client.disconnect());
-    const { accessToken } = client.account;
-    t.mock.method(client, 'request').mock.mockImplementationOnce(() => Promise.reject(new StarlingError('REQUEST_INTERRUPTED', 'a crash')));
-    await client.account[method]();
+    const [{ id }, { accessToken }] = [client.session, client.account];
+    t.mock.method(client, 'request', () => Promise.reject(new StarlingError('REQUEST_INTERRUPTED', 'a crash')), { times: 1 });
+    const done = client.account[method]();
+    await (method === 'logout' ? done : assert.rejects(done, { code: 'REQUEST_INTERRUPTED' }));
     assert.equal(await statusOf(accessToken), 401);
+    assert.notEqual(client.session.id, id);
   });
 }
 

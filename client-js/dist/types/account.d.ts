@@ -67,7 +67,7 @@ export class Account {
      * Call it again then, before the page is reloaded.
      */
     logout(): Promise<void>;
-    /** Logs out everywhere. If it rejects with `UNAUTHENTICATED`, only this login has ended: log in to end the others. */
+    /** Logs out everywhere. After `UNAUTHENTICATED` or `REQUEST_INTERRUPTED`, only this login has surely ended: log in to end the others. */
     logoutAll(): Promise<void>;
     /**
      * Returns the user that the session is authenticated as.

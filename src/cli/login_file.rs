@@ -157,6 +157,11 @@ pub(super) async fn access_token(
     Ok(Credential(login.access_token))
 }
 
+/// Returns the refresh token of a login file.
+pub(super) async fn refresh_token(path: &Path) -> anyhow::Result<String> {
+    Ok(LockedLoginFile::open(path).await?.read(path)?.refresh_token)
+}
+
 /// Renews the login over an existing connection, which continues with the new token. Returns how
 /// long until the next renewal.
 pub(super) async fn renew(path: &Path, peer: &mut Client) -> anyhow::Result<Duration> {

@@ -6,6 +6,7 @@ use std::process::{Command, Output, Stdio};
 use helios::testing::TestServer;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
 
 use crate::accounts::{admin, logged_in, server, server_with, text};
 use crate::rest::with;
@@ -111,6 +112,25 @@ async fn a_login_is_saved_for_its_server_until_the_logout() {
 }
 
 #[tokio::test]
+async fn a_logout_that_loses_its_connection_still_revokes_the_login() {
+    let (server, home) = (server(), tempfile::tempdir().unwrap());
+    let file = home.path().join("login").display().to_string();
+    reported(&asked(&server, "", &["auth", "login", "root", "--save", &file], "root password\n").await);
+    let saved: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
+    let failing = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (url, address) = (format!("ws://{}/ws", failing.local_addr().unwrap()), server.address().to_owned());
+    tokio::spawn(async move {
+        for _ in 0..2 {
+            drop(failing.accept().await);
+        }
+        let (mut client, mut node) = (failing.accept().await?.0, TcpStream::connect(address).await?);
+        tokio::io::copy_bidirectional(&mut client, &mut node).await
+    });
+    reported(&asked(&server, "", &["auth", "logout", "--login", &file, "--url", &url], "").await);
+    assert_eq!(with(&server, &text(&saved["accessToken"])).get("/api/v1/auth/me").await.0, 401);
+}
+
+#[tokio::test]
 async fn an_error_says_what_is_wrong_with_the_credential_or_the_url() {
     let server = server();
     let expired = asked(&server, "hk_nothing", &["kv", "get", "a"], "").await;
@@ -159,7 +179,7 @@ async fn the_port_of_the_store_knows_accounts() {
     let mine = root.post("/api/v1/auth/keys", params("atlas:access")).await.1;
     let narrow = root.post("/api/v1/auth/keys", params("kv:get")).await.1;
     let hers = ann.post("/api/v1/auth/keys", params("*")).await.1;
-    let mut stream = tokio::net::TcpStream::connect(server.atlas_address().unwrap()).await.unwrap();
+    let mut stream = TcpStream::connect(server.atlas_address().unwrap()).await.unwrap();
     assert!(port(&mut stream, "GET a").await.starts_with("-NOAUTH"));
     for (name, key) in [
         ("root", "x"),
@@ -194,7 +214,7 @@ async fn a_command_that_has_waited_for_a_pause_does_not_run_with_a_revoked_key()
         root.post("/api/v1/auth/keys", params).await.1,
     );
     let connect = async |key: &serde_json::Value| {
-        let mut stream = tokio::net::TcpStream::connect(server.atlas_address().unwrap()).await.unwrap();
+        let mut stream = TcpStream::connect(server.atlas_address().unwrap()).await.unwrap();
         assert_eq!(port(&mut stream, &format!("AUTH root {}", text(&key["key"]))).await, "+OK");
         stream
     };

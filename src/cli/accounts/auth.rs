@@ -3,15 +3,15 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::Context;
 use clap::{Args, Subcommand};
 
 use super::super::login_file;
-use super::super::server::{ServerArgs, is_unauthorized};
+use super::super::server::ServerArgs;
 use super::super::typed::print_json;
+use super::logout::logout;
 use super::password;
 use crate::api::{self, AuthExplainParams, Credentials, Explanation, Tokens};
-use crate::cli::error_chain::with_causes;
 
 /// Registers accounts, logs in and out, and explains permissions.
 ///
@@ -107,23 +107,6 @@ fn save_login(server: &ServerArgs, file: Option<&Path>, tokens: &Tokens) -> anyh
     let file = file.context("there is no home directory to save the login in: use --save FILE")?;
     login_file::save(&file, tokens)?;
     out!("Logged in as {name} at {}.", server.url);
-    Ok(ExitCode::SUCCESS)
-}
-
-/// Revokes the login and deletes its file. The file is deleted even if the server does not answer.
-fn logout(server: &ServerArgs) -> anyhow::Result<ExitCode> {
-    let Some(file) = server.login_file() else { bail!("not logged in at {}", server.url) };
-    let revoked = server.call(api::AUTH_LOGOUT.without_params().untyped());
-    std::fs::remove_file(&file).with_context(|| format!("{} cannot be deleted", file.display()))?;
-    if let Err(error) = revoked {
-        // A login that the server rejects needs no revocation.
-        ensure!(
-            is_unauthorized(&error),
-            "the login was deleted here, but not revoked: {}",
-            with_causes(&error)
-        );
-    }
-    out!("Logged out of {}.", server.url);
     Ok(ExitCode::SUCCESS)
 }
 

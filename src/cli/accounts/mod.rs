@@ -4,6 +4,7 @@ mod admin;
 mod audit;
 mod auth;
 mod key;
+mod logout;
 mod role;
 mod user;
 

@@ -331,6 +331,8 @@ class Starling:
         trace = {name: text for name, text in trace.items() if text is not None}
         replaces_login = method == "auth:changePassword" and self.account.user is not None
         accept = self.account.accept_unless_logged_out() if replaces_login else None
+        if method in ("auth:logout", "auth:logoutAll"):
+            accept = lambda _: self.account.forget()
         answer = await self.call(method, payload, timeout, idempotent, on_progress, accept, trace)
         if method in ("auth:login", "auth:authenticate", "auth:changePassword", "auth:logout", "auth:logoutAll"):
             await self._replace_token()
@@ -405,22 +407,33 @@ class Starling:
 
         Call it again then.
         """
+        await self._end_login("auth:logout")
+
+    async def logout_all(self) -> None:
+        """Like `logout`, for all logins of the user. After UNAUTHENTICATED, only this one has ended: log in to end the others."""
+        if not await self._end_login("auth:logoutAll"):
+            raise RequestError("UNAUTHENTICATED", "the session has no login, so the other logins were not ended")
+
+    async def _end_login(self, method: str) -> bool:
+        """Returns whether the method has succeeded. Otherwise the login was revoked by its token."""
         self.account.log_out()
         async with self.account.logging_out:
-            if not await self._log_session_out() and self.account.unrevoked:
+            has_succeeded = await self._log_session_out(method)
+            if not has_succeeded and self.account.unrevoked:
                 await self.request("auth:revoke", {"token": self.account.unrevoked}, idempotent=True)
             self.account.unrevoked = None
+            return has_succeeded
 
-    async def _log_session_out(self) -> bool:
+    async def _log_session_out(self, method: str) -> bool:
         """Returns False if the session has no login: that has ended, or the session is a new one, as in a retry."""
         try:
-            await self.request("auth:logout", {}, idempotent=True)
+            await self.request(method, {}, idempotent=True)
             return True
         except BaseException as error:
             code = error.code if isinstance(error, RequestError) else None
             if code == "REQUEST_INTERRUPTED":
                 # A crash of the server must not leave the login valid.
-                return await self._log_session_out()
+                return await self._log_session_out(method)
             # The second is the answer to an API key.
             if code == "UNAUTHENTICATED" or (code == "PERMISSION_DENIED" and self.account.unrevoked):
                 return False

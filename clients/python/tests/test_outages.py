@@ -371,6 +371,18 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         with self.assertRaisesRegex(RequestError, "revoked"):
             await client.request("auth:authenticate", {"accessToken": token})
 
+    async def test_a_logout_everywhere_ends_all_logins_or_says_that_it_has_not(self) -> None:
+        server, _ = await self.start("serve", HELIOS__AUTH__BCRYPT_COST="4", **ADMIN)
+        client, other = await self.client(server.url), await self.client(server.url)
+        for log_out in (client.logout_all, lambda: client.request("auth:logoutAll")):
+            await other.login("root", "root password")
+            await client.login("root", "root password")
+            await log_out()
+            self.assertIsNone(client.account.user)
+            await until("the other login has ended", lambda: other.account.user is None)
+        with self.assertRaisesRegex(RequestError, "UNAUTHENTICATED"):
+            await client.logout_all()
+
     async def test_nothing_runs_anonymously_in_a_new_session_whose_login_fails_for_the_moment(self) -> None:
         _, proxy = await self.start("serve", **ADMIN)
         client = await self.client(proxy.url)

@@ -30,6 +30,12 @@ export class TabAccount {
     return this.client.request('tabs:account', { operation, parameters });
   }
 
+  /** @param {'logout' | 'logoutAll'} operation @private */
+  endLogin(operation) {
+    /** @type {any} */ (this.client).logOutLocally(operation);
+    return this.ask(operation);
+  }
+
   /**
    * @param {string} username
    * @param {string} password
@@ -52,11 +58,11 @@ export class TabAccount {
   }
 
   logout() {
-    return this.ask('logout');
+    return this.endLogin('logout');
   }
 
   logoutAll() {
-    return this.ask('logoutAll');
+    return this.endLogin('logoutAll');
   }
 
   me() {

@@ -44,13 +44,12 @@ export class TabHub {
     this.tabs = new Set();
     /** The ports of tabs that wait for the connection. @type {Set<MessagePort>} */
     this.arriving = new Set();
-    /** What has changed in the storage, null if removed. Only tabs can write it. @type {Map<string, string | null>} */
-    this.changes = new Map();
     const stored = new Map(items);
+    /** The session and the login. Only tabs can write them to a storage. */
+    this.stored = stored;
     const save = (/** @type {string} */ key, /** @type {string | null} */ value) => {
       if (value === null) stored.delete(key);
       else stored.set(key, value);
-      this.changes.set(key, value);
       this.tell({ store: [key, value] });
       for (const port of this.arriving) port.postMessage({ store: [key, value] });
       if (key.startsWith('helios:account:')) this.notify('tabs:account', this.account);
@@ -128,14 +127,25 @@ export class TabHub {
   }
 
   /**
+   * Handles a message of a tab to the worker: a new connection, or a logout that cannot wait for one.
+   * @param {{ protocols: string[], id: string, logout?: 'logout' | 'logoutAll' }} message
+   * @param {MessagePort} port
+   */
+  handle({ protocols, id, logout }, port) {
+    if (!logout) void this.accept(port, protocols, id);
+    // The tab learns the outcome from its request, which follows with its connection.
+    else if (this.client.state !== 'connected') this.client.account?.[logout]().catch(() => {});
+  }
+
+  /**
    * Takes a new connection of a tab.
    * @param {MessagePort} port
    * @param {string[]} protocols
    * @param {string} id of the tab
    */
   async accept(port, protocols, id) {
-    // There may have been no tab. Connecting can use up a refresh token, so this one must not miss the next.
-    for (const store of this.changes) port.postMessage({ store });
+    // The tab may have missed changes. Connecting can use up a refresh token, so it must not miss the next.
+    for (const store of this.stored) port.postMessage({ store });
     this.arriving.add(port);
     try {
       await this.client.connect();

@@ -82,12 +82,14 @@ class SharedStarling extends Starling {
       }
     };
     super(url, { ...options, storage: null, WebSocket: Socket });
-    const { urls } = this.connection;
+    const { urls, url: server } = this.connection;
     // The worker chooses among the nodes.
     this.connection.urls = urls.slice(0, 1);
-    const name = `helios ${[...urls].sort().join(' ')}`;
+    // As the keys in the storage: two workers would use up each other's refresh tokens.
+    const [name, keys] = [`helios ${server}`, [`helios:${server}`, `helios:account:${server}`]];
     const { random, ...rest } = options;
-    Object.assign(link, { id: newId(), urls, storage, options: rest, worker: new SharedWorker(worker, { name, type: 'module' }) });
+    Object.assign(link, { id: newId(), urls, storage, keys, options: rest, worker: new SharedWorker(worker, { name, type: 'module' }) });
+    this.link = link;
     this.requests = new TabRequests((id) => this.connection.socket?.cancel(id));
     /** Whether the worker has no connection to the server. */
     this.offline = false;
@@ -119,6 +121,16 @@ class SharedStarling extends Starling {
     if (queue === 'fail' && this.offline && method !== 'system:ping') throw new ConnectionError('not connected');
     return super.request(method, payload, options);
   }
+
+  /**
+   * Logs out locally if requests do not reach the worker: it takes no new tab while the server is away.
+   * @param {'logout' | 'logoutAll'} logout
+   */
+  logOutLocally(logout) {
+    if (this.state === 'connected') return;
+    post(this.link, { logout }, []);
+    for (const key of this.link.keys) save(this.link.storage, [key, null]);
+  }
 }
 
 /** The socket of a tab: a port to the shared worker. */
@@ -133,8 +145,7 @@ class TabSocket {
     /** @type {any} */ this.onopen = null;
     /** @type {any} */ this.onmessage = null;
     /** @type {any} */ this.onclose = null;
-    const items = link.storage ? Object.entries(link.storage).filter(([key]) => key.startsWith('helios:')) : [];
-    link.worker.port.postMessage({ urls: link.urls, options: link.options, items, protocols, id: link.id }, [port2]);
+    post(link, { protocols }, [port2]);
     port1.onmessage = ({ data: { open, data, close, store } }) => {
       if (open) this.onopen?.({});
       else if (store) save(link.storage, store);
@@ -160,6 +171,17 @@ class TabSocket {
 }
 
 /**
+ * Sends a message to the worker, with all that it needs if it is the first.
+ * @param {any} link
+ * @param {object} message
+ * @param {MessagePort[]} ports
+ */
+function post({ worker, urls, options, storage, keys, id }, message, ports) {
+  const items = keys.map((/** @type {string} */ key) => [key, storage?.getItem(key)]).filter((/** @type {any[]} */ [, value]) => value);
+  worker.port.postMessage({ urls, options, items, id, ...message }, ports);
+}
+
+/**
  * @param {Storage | null} storage
  * @param {[string, string | null]} item
  */
@@ -177,9 +199,9 @@ if (typeof scope.SharedWorkerGlobalScope !== 'undefined' && scope instanceof sco
   /** @type {TabHub | undefined} */
   let hub;
   scope.onconnect = (/** @type {any} */ { ports: [tab] }) => {
-    tab.onmessage = (/** @type {any} */ { data: { urls, options, items, protocols, id }, ports: [port] }) => {
-      hub ??= new TabHub(urls, options, items);
-      void hub.accept(port, protocols, id);
+    tab.onmessage = (/** @type {any} */ { data, ports: [port] }) => {
+      hub ??= new TabHub(data.urls, data.options, data.items);
+      hub.handle(data, port);
     };
   };
 }

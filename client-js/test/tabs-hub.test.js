@@ -27,16 +27,28 @@ async function openTab(url, options) {
   return tab;
 }
 
+/** A worker for the tabs that follow. `hub` is there once one of them has begun to connect. */
+function startWorker(options) {
+  const worker = { hub: null, names: new Set() };
+  const postMessage = (data, [port]) => {
+    worker.hub ??= new TabHub(data.urls, { ...FAST, WebSocket: NodeWebSocket, ...options }, data.items);
+    open.push(worker.hub.client);
+    worker.hub.handle(data, port);
+  };
+  globalThis.SharedWorker = class {
+    port = { postMessage };
+    constructor(_, { name }) {
+      worker.names.add(name);
+    }
+  };
+  return worker;
+}
+
 /** A hub, and its first tab. `shared` is the client of the hub. */
 async function startHub(url, options, storage = null) {
-  const hub = new TabHub([url], { ...FAST, WebSocket: NodeWebSocket, ...options }, [...(storage?.items ?? [])]);
-  globalThis.SharedWorker = class {
-    port = { postMessage: ({ protocols, id }, [port]) => hub.accept(port, protocols, id) };
-  };
-  open.push(hub.client);
-  const tab = await openTab(url, { storage });
-  await until('the hub has a token', () => hub.client.session.token);
-  return { tab, shared: hub.client };
+  const [worker, tab] = [startWorker(options), await openTab(url, { storage })];
+  await until('the hub has a token', () => worker.hub.client.session.token);
+  return { tab, shared: worker.hub.client };
 }
 
 /** A tab that is subscribed. `seen` gets its publications, and the reasons of its gaps. */
@@ -144,21 +156,53 @@ for (const [when, presence] of [['during its request', true], ['after its reques
   });
 }
 
-test('what the hub stores before it has a connection for a tab reaches the storage of that tab', async (t) => {
+/** A server with accounts behind a cable, and the storage of an earlier visit with a login. */
+async function earlierVisit(t) {
   const own = await startServer(['serve'], { HELIOS__AUTH__BCRYPT_COST: '4' });
   t.after(() => own.stop());
-  const [storage, key] = [memory(), `helios:account:${own.url}`];
-  const earlier = await connected({ storage }, own.url);
+  const [line, storage] = [await cable(own.port), memory()];
+  cables.push(line);
+  const earlier = await connected({ storage }, line.url);
   await earlier.account.register('ann', 'correct horse');
   await earlier.account.login('ann', 'correct horse');
   earlier.disconnect();
+  return { own, line, storage, key: `helios:account:${line.url}`, accessToken: earlier.account.accessToken };
+}
+
+test('what the hub stores before it has a connection for a tab reaches the storage of that tab', async (t) => {
+  const { line, storage, key, accessToken } = await earlierVisit(t);
   storage.setItem(key, JSON.stringify({ ...JSON.parse(storage.getItem(key)), expiresAt: 0 }));
-  const { shared } = await startHub(own.url, {}, storage);
-  assert.notEqual(shared.account.accessToken, earlier.account.accessToken);
-  const [late, tokenIn] = [memory(), (of) => JSON.parse(of.getItem(key))?.accessToken];
-  assert.equal(tokenIn(storage), shared.account.accessToken);
-  await openTab(own.url, { storage: late });
-  assert.equal(tokenIn(late), shared.account.accessToken);
+  const { shared } = await startHub(line.url, {}, storage);
+  assert.notEqual(shared.account.accessToken, accessToken);
+  assert.equal(JSON.parse(storage.getItem(key)).accessToken, shared.account.accessToken);
+});
+
+test('a tab with a storage of its own gets the login together with the session', async (t) => {
+  const [{ line, storage, key }, own] = [await earlierVisit(t), memory()];
+  await startHub(line.url, {}, storage);
+  await openTab(line.url, { storage: own });
+  assert.equal(JSON.parse(own.getItem(key)).username, 'ann');
+});
+
+test('a tab that was opened in an outage logs out at once, and the server hears of it later', async (t) => {
+  const { own, line, storage, accessToken } = await earlierVisit(t);
+  // Nobody listens there.
+  line.lead(1);
+  const [worker, tab] = [startWorker(), sharedStarling(line.url, { ...FAST, storage })];
+  open.push(tab);
+  tab.connect().catch(() => {});
+  await until('the hub has the login', () => worker.hub?.client.account.user);
+  const done = tab.account.logout();
+  assert.deepEqual([worker.hub.client.account.user, [...storage.items.keys()]], [null, []]);
+  line.lead(own.port);
+  await done;
+  assert.equal((await fetch(`${own.http}/api/v1/auth/me`, { headers: { authorization: `Bearer ${accessToken}` } })).status, 401);
+});
+
+test('lists of nodes that share their keys in the storage share a worker', () => {
+  const { names } = startWorker();
+  for (const urls of [['ws://a/ws', 'ws://b/ws'], ['ws://c/ws', 'ws://b/ws', 'ws://a/ws']]) open.push(sharedStarling(urls));
+  assert.equal(names.size, 1);
 });
 
 /** The topics of the notifications that are reported to a tab as unconfirmed. */

@@ -20,6 +20,8 @@ export class TabAccount {
      * @returns {Promise<any>}
      */
     ask(operation: string, ...parameters: unknown[]): Promise<any>;
+    /** @param {'logout' | 'logoutAll'} operation @private */
+    private endLogin;
     /**
      * @param {string} username
      * @param {string} password

@@ -10,8 +10,8 @@ export class TabHub {
     tabs: Set<TabConnection>;
     /** The ports of tabs that wait for the connection. @type {Set<MessagePort>} */
     arriving: Set<MessagePort>;
-    /** What has changed in the storage, null if removed. Only tabs can write it. @type {Map<string, string | null>} */
-    changes: Map<string, string | null>;
+    /** The session and the login. Only tabs can write them to a storage. */
+    stored: Map<string, string>;
     client: Starling<{}, {}>;
     topics: TabTopics;
     outbox: TabOutbox;
@@ -38,6 +38,16 @@ export class TabHub {
     close(code: number, reason: string): void;
     /** After a restart of the server the session goes on, but watches of keys and the like are gone. */
     registerAgain(): void;
+    /**
+     * Handles a message of a tab to the worker: a new connection, or a logout that cannot wait for one.
+     * @param {{ protocols: string[], id: string, logout?: 'logout' | 'logoutAll' }} message
+     * @param {MessagePort} port
+     */
+    handle({ protocols, id, logout }: {
+        protocols: string[];
+        id: string;
+        logout?: "logout" | "logoutAll";
+    }, port: MessagePort): void;
     /**
      * Takes a new connection of a tab.
      * @param {MessagePort} port

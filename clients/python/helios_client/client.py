@@ -30,6 +30,7 @@ FINAL_CLOSE_CODES = {1000, 1002, 1007, 1008, 1009, 4011, 4013}
 """After these, the client does not reconnect: protocol-spec/close-codes.json."""
 
 SESSION_TAKEN_OVER = 4011
+CREDENTIALS_REVOKED = 4013
 FRAMES_PER_TURN = 100
 ACK_MESSAGES = 64
 ACK_DELAY = 0.1
@@ -261,6 +262,8 @@ class Starling:
                 # Another client has the session. The next connection starts a new one.
                 self._session.token = None
             elif code in FINAL_CLOSE_CODES:
+                if code == CREDENTIALS_REVOKED:
+                    self.account.forget()
                 return self._stop(ConnectionLost(f"the server closed the connection ({code})"))
             if time.monotonic() - started > STABLE_AFTER:
                 limit = self._backoff[0]

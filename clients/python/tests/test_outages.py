@@ -373,8 +373,9 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
 
     async def test_a_logout_everywhere_ends_all_logins_or_says_that_it_has_not(self) -> None:
         server, _ = await self.start("serve", HELIOS__AUTH__BCRYPT_COST="4", **ADMIN)
-        client, other = await self.client(server.url), await self.client(server.url)
+        client = await self.client(server.url)
         for log_out in (client.logout_all, lambda: client.request("auth:logoutAll")):
+            other = await self.client(server.url)
             await other.login("root", "root password")
             await client.login("root", "root password")
             await log_out()

@@ -265,7 +265,7 @@ export class Account {
     const token = (this.unrevoked ??= this.login_?.refreshToken ?? this.accessToken);
     const response = client.request(method, {}, { idempotent: true });
     const revoked = response.catch((error) => {
-      // Otherwise the session has no login, at most an API key: the login has ended, or the session is a new one, as in a retry.
+      // These two codes mean that the session has no login, at most an API key: the login has ended, or the session is a new one.
       if (error.code !== 'UNAUTHENTICATED' && !(token && error.code === 'PERMISSION_DENIED')) {
         // On the server, the session still belongs to the account: the next connection starts a new one.
         session?.forget();

@@ -145,10 +145,11 @@ async fn a_token_that_has_ended_during_a_disconnect_is_reported_after_the_resume
         config.auth.grace = DurationOption::secs(60);
     });
     let access_token = text(&logged_in(&server, "ann").await["accessToken"]);
-    let mut peer = peer_of(&server, &access_token).await;
+    let (mut peer, mut witness) =
+        tokio::join!(peer_of(&server, &access_token), peer_of(&server, &access_token));
     let token = text(&peer.request("starling:state", &Value::Null).await.unwrap()["token"]);
     drop(peer);
-    reported(&mut peer_of(&server, &access_token).await, "auth:expired").await;
+    reported(&mut witness, "auth:expired").await;
     let resume = Some(Resume { token, ..Resume::default() });
     let mut back = server.connect(&ClientOptions { resume, ..ClientOptions::default() }).await;
     let expired = reported(&mut back, "auth:expired").await;

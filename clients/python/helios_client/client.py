@@ -413,9 +413,9 @@ class Starling:
         await self._end_login("auth:logout")
 
     async def logout_all(self) -> None:
-        """Like `logout`, for all logins of the user. After UNAUTHENTICATED, only this one has ended: log in to end the others."""
+        """Like `logout`, for all logins of the user. After UNAUTHENTICATED, only this one has surely ended: log in to end the others."""
         if not await self._end_login("auth:logoutAll"):
-            raise RequestError("UNAUTHENTICATED", "the session has no login, so the other logins were not ended")
+            raise RequestError("UNAUTHENTICATED", "the session has no login, so the other logins may not have ended")
 
     async def _end_login(self, method: str) -> bool:
         """Returns whether the method has succeeded. Otherwise the login was revoked by its token."""

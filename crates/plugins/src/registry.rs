@@ -55,7 +55,7 @@ pub struct PluginReview {
 }
 
 impl Drop for PluginsInner {
-    /// The task that delivers the events of a plugin holds it.
+    /// Ends the tasks that deliver events, each of which would keep its plugin in memory.
     fn drop(&mut self) {
         self.slots.load().iter().for_each(|slot| slot.retire());
     }

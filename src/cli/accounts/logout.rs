@@ -1,5 +1,5 @@
-//! `helios auth logout`, which goes on through a fail-over: afterwards, nobody has the token to try
-//! again.
+//! `helios auth logout`. It retries during a fail-over, because it deletes the only copy of the
+//! tokens: the user could not try again.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -44,7 +44,7 @@ pub(super) fn logout(server: &ServerArgs) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Unlike a logout, this needs no valid access token, and can be repeated.
+/// Revokes the login by its refresh token, with retries. That needs no valid access token.
 async fn revoke(server: &ServerArgs, file: &Path) -> anyhow::Result<()> {
     let params = AuthRevokeParams { token: login_file::refresh_token(file).await? };
     let attempt = async || {

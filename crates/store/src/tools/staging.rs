@@ -33,7 +33,7 @@ impl BackupStaging {
         let directory = parent.join(format!("{PREFIX}{:016x}", Random::from_system().next_u64()));
         private::make_dir(&directory).map_err(ToolError::io(&directory, "created"))?;
         let (path, mut staging) = (directory.join(LOCK), Self { directory, lock: None });
-        // It gets its name once it is locked: until then, it would look abandoned.
+        // Renamed once it is locked: an unlocked `LOCK` marks the directory as abandoned.
         let new = path.with_extension("new");
         let lock = File::create_new(&new).map_err(ToolError::io(&new, "created"))?;
         // If the file system has no locks, nobody else gets one either.

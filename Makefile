@@ -124,7 +124,7 @@ test-packages:
 	tests/packages/run.sh
 
 # More of what chance decides: a thousand kills and power cuts, ten thousand lives of clients over a bad cable, half an
-# hour of subscribers that come and go, twenty minutes of nodes that fail under 2,000 sessions.
+# hour of subscribers that come and go, twenty minutes of nodes that fail under 2,000 sessions, and some with latency.
 soak: $(NPM)
 	HELIOS_RUNS=1000 cargo test --features testing --test properties -- --skip topic_soak --skip job_crash
 	HELIOS_RUNS=10 HELIOS_JOBS=10000 cargo test --features testing --test properties job_crash
@@ -139,6 +139,7 @@ soak: $(NPM)
 	ulimit -n 65536 2>/dev/null || ulimit -n "$$(ulimit -H -n)"; cargo build --release && cd client-js && HELIOS_BIN=../target/release/helios \
 	  HELIOS_CLUSTER_SECONDS=600 HELIOS_CLUSTER_SESSIONS=2000 HELIOS_RESTART_SESSIONS=2000 \
 	  HELIOS_EDGE_KILLS=50 HELIOS_EDGE_SESSIONS=2000 node --test --test-concurrency=1 test/cluster*.test.js
+	cd client-js && HELIOS_BIN=../target/release/helios HELIOS_ROUND_TRIP_MS=21 HELIOS_CLUSTER_SECONDS=120 node --test test/cluster.test.js
 	cd client-js && HELIOS_RUNS=10000 node --test --test-timeout=3600000 test/*simulation.test.js
 
 # Tests with threads that pause at random, for up to HELIOS_DELAY_MS (40). Needs Linux. ONLY names other suites, and

@@ -1,7 +1,7 @@
 // Clients go on while the nodes of a cluster are killed, paused, cut off, partitioned, replaced and restarted, and
 // while their disks and clocks fail.
 // HELIOS_CLUSTER_SECONDS, HELIOS_CLUSTER_SESSIONS and HELIOS_RESTART_SESSIONS ask for more, HELIOS_SEED for other faults,
-// HELIOS_FAULTS=paused,killed for these only, and HELIOS_FAULT_SECONDS for longer ones.
+// HELIOS_FAULTS=paused,killed for these only, and HELIOS_FAULT_SECONDS for longer ones, and HELIOS_ROUND_TRIP_MS for latency.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
@@ -280,7 +280,8 @@ async function tcpBalancer(machines, nodes = machines.numbers) {
   let turn = 0;
   const server = createServer({ noDelay: true }, (client) => {
     const [host, port] = machines.address(nodes[(turn += 1) % nodes.length]).split(':');
-    const node = connect({ host, port, noDelay: true });
+    // Unreferenced: with latency, the network may be gone before its close is acknowledged.
+    const node = connect({ host, port, noDelay: true }).unref();
     client.on('error', () => node.destroy()).pipe(node).on('error', () => client.destroy()).pipe(client);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');

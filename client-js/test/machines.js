@@ -1,9 +1,10 @@
 // Nodes of a cluster on machines of their own, as far as they can tell: network namespaces, with a cable each to one switch.
 import { execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 import { Hardware } from './hardware.js';
@@ -29,13 +30,19 @@ export const skip = (() => {
 /** Why packets cannot be filtered here, or false. */
 export const skipFirewall = skip || (spawnSync('nft', ['--version']).status !== 0 && 'it needs nftables');
 
+/** Why cables can have no latency here, or false. */
+export const skipLatency = skip || ((!existsSync('/dev/net/tun') || spawnSync('python3', ['--version']).status !== 0) && 'it needs /dev/net/tun and Python');
+
 export class Machines {
+  /** The processes that delay the packets of the cables. */
+  delayLines = [];
+
   /**
    * @param {number} count @param {string} config the text of the configuration file
    * @param {object} [options] `named`: nodes tell clients their URLs; `dns`: they know each other by host names;
-   *   `envOf`: returns more variables for a node
+   *   `envOf`: returns more variables for a node; `roundTripMs`: between two nodes, and half of it to a client
    */
-  constructor(count, config, { named = false, dns = false, envOf = () => ({}) } = {}) {
+  constructor(count, config, { named = false, dns = false, envOf = () => ({}), roundTripMs = Number(process.env.HELIOS_ROUND_TRIP_MS ?? 0) } = {}) {
     this.envOf = envOf;
     this.named = named;
     this.domain = dns ? '.test' : '';
@@ -50,12 +57,21 @@ export class Machines {
     ip(`link set jb${ID} up`);
     for (const node of this.numbers) {
       ip(`netns add j${ID}-${node}`);
-      ip(`link add jc${ID}-${node} type veth peer name eth0 netns j${ID}-${node}`);
+      this.addCable(node, roundTripMs / 4);
       ip(`link set jc${ID}-${node} master jb${ID} up`);
       ip(`-n j${ID}-${node} addr add ${NET}.${node}/24 dev eth0`);
       ip(`-n j${ID}-${node} link set eth0 up`);
       this.powerOn(node);
     }
+  }
+
+  /** Gives a machine its network interface, whose packets take `delayMs` in each direction. */
+  addCable(node, delayMs) {
+    const [outer, inner, machine] = [`jc${ID}-${node}`, `jd${ID}-${node}`, `j${ID}-${node}`];
+    if (!delayMs) return void ip(`link add ${outer} type veth peer name eth0 netns ${machine}`);
+    const program = fileURLToPath(new URL('delay-line.py', import.meta.url));
+    this.delayLines.push(spawn('python3', [program, delayMs, outer, inner], { stdio: ['pipe', 'inherit', 'inherit'] }));
+    execFileSync('timeout', ['30', 'sh', '-c', `until ip link set ${inner} netns ${machine} name eth0; do sleep 0.02; done`], { stdio: 'ignore' });
   }
 
   /** Writes the certificates of all nodes to a directory. A new one gets an authority of its own. */
@@ -194,7 +210,9 @@ export class Machines {
   async remove() {
     await Promise.allSettled(this.numbers.map((node) => this.end(node, 'SIGKILL')));
     // Connections that are not closed yet keep a namespace alive, and its cable with it.
-    for (const node of this.numbers) [`link del jc${ID}-${node}`, `netns del j${ID}-${node}`].forEach(ip);
+    if (!this.delayLines.length) for (const node of this.numbers) ip(`link del jc${ID}-${node}`);
+    await Promise.all(this.delayLines.map((line) => line.exitCode ?? line.signalCode ?? (line.stdin.end(), once(line, 'exit'))));
+    for (const node of this.numbers) ip(`netns del j${ID}-${node}`);
     ip(`link del jb${ID}`);
     if (!process.env.HELIOS_KEEP) rmSync(this.home, { recursive: true, force: true });
   }

@@ -6,8 +6,11 @@ use std::time::Duration;
 
 use base::race_attempts;
 use bytes::Bytes;
+use futures_util::FutureExt;
 use tokio::io::{AsyncRead, AsyncWrite, BufReader};
 use tokio::net::TcpStream;
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::network::{Dial, NodeLink};
@@ -41,9 +44,15 @@ pub(crate) struct TcpLink {
     /// The open connection, unless a call was cut short: its response could be taken for that of
     /// the next one.
     stream: Option<BufReader<Box<dyn Stream>>>,
-    /// The connection that is being opened. It outlives a call: its round trips may take longer
-    /// than a heartbeat.
-    connecting: Option<AbortOnDropHandle<io::Result<Box<dyn Stream>>>>,
+    /// The connection that is being opened, or waits for a first response. It outlives a call: its
+    /// round trips may take longer than a heartbeat.
+    preparing: Option<AbortOnDropHandle<io::Result<Connection>>>,
+}
+
+struct Connection {
+    stream: BufReader<Box<dyn Stream>>,
+    /// At least two round trips.
+    opened_in: Duration,
 }
 
 impl Dialer {
@@ -65,7 +74,7 @@ impl Dialer {
 
     async fn open(&self, address: &str, node: Option<u64>) -> io::Result<Box<dyn Stream>> {
         let attempts = self.resolver.resolve(address).await?.into_iter().map(TcpStream::connect);
-        let stream = race_attempts(attempts, tokio::time::sleep).await;
+        let stream = race_attempts(attempts, sleep).await;
         let stream = stream.ok_or_else(|| io::Error::other("the name has no address"))??;
         if self.for_clients && !listener::leaves_descriptors(&stream) {
             return Err(io::Error::other("too many clients are connected to this node"));
@@ -96,28 +105,54 @@ impl Dial for Dialer {
     type Link = TcpLink;
 
     fn dial(&self, node: Option<u64>, address: &str) -> TcpLink {
-        TcpLink { dialer: self.clone(), node, address: address.to_owned(), stream: None, connecting: None }
+        TcpLink { dialer: self.clone(), node, address: address.to_owned(), stream: None, preparing: None }
     }
 }
 
 impl TcpLink {
-    async fn connect(&mut self) -> io::Result<Box<dyn Stream>> {
-        let connecting = self.connecting.get_or_insert_with(|| {
+    /// Waits for the connection that is being prepared, or opens one.
+    async fn connect(&mut self) -> io::Result<Connection> {
+        let preparing = self.preparing.get_or_insert_with(|| {
             let (dialer, address, node) = (self.dialer.clone(), self.address.clone(), self.node);
-            AbortOnDropHandle::new(tokio::spawn(async move { dialer.connect(&address, node).await }))
+            AbortOnDropHandle::new(tokio::spawn(async move {
+                let began = Instant::now();
+                let stream = BufReader::new(dialer.connect(&address, node).await?);
+                Ok(Connection { stream, opened_in: began.elapsed() })
+            }))
         });
-        let connected = connecting.await;
-        self.connecting = None;
-        connected?
+        let prepared = preparing.await;
+        self.preparing = None;
+        prepared?
+    }
+
+    /// Makes a call that first has to wait for its connection, and so may have less than a round
+    /// trip left. If that cost the connection, the same would happen to each following heartbeat
+    /// (a livelock). So its response is awaited a little longer, and dropped.
+    async fn connect_and_call(
+        &mut self,
+        request: NodeRequest,
+        bytes: Vec<u8>,
+    ) -> io::Result<(NodeResponse, Bytes)> {
+        let Connection { mut stream, opened_in } = self.connect().await?;
+        let (mut answer, response) = oneshot::channel();
+        self.preparing = Some(AbortOnDropHandle::new(tokio::spawn(async move {
+            let given_up = answer.closed().then(|()| sleep(opened_in));
+            let response = tokio::select! {
+                biased;
+                response = exchange(&mut stream, &request, &bytes) => response?,
+                () = given_up => return Err(io::ErrorKind::TimedOut.into()),
+            };
+            drop(answer.send(response));
+            Ok(Connection { stream, opened_in })
+        })));
+        self.stream = Some(self.connect().await?.stream);
+        response.await.map_err(io::Error::other)
     }
 }
 
 impl NodeLink for TcpLink {
     async fn call(&mut self, request: NodeRequest, bytes: Vec<u8>) -> io::Result<(NodeResponse, Bytes)> {
-        let mut stream = match self.stream.take() {
-            Some(stream) => stream,
-            None => BufReader::new(self.connect().await?),
-        };
+        let Some(mut stream) = self.stream.take() else { return self.connect_and_call(request, bytes).await };
         let response = exchange(&mut stream, &request, &bytes).await?;
         self.stream = Some(stream);
         Ok(response)
@@ -131,4 +166,62 @@ impl NodeLink for TcpLink {
 pub async fn call(address: &str, tls: &ClusterTls, request: NodeRequest) -> io::Result<NodeResponse> {
     let dialer = Dialer::new(NodeTls::open(tls).map_err(io::Error::other)?);
     dialer.dial(None, address).call(request, Vec::new()).await.map(|(response, _)| response)
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    /// Accepts a connection, whose opening takes so long.
+    async fn accept(listener: &TcpListener, opening: Duration) -> TcpStream {
+        let (mut stream, _) = listener.accept().await.unwrap();
+        receive(&mut stream).await;
+        sleep(opening).await;
+        wire::send(&mut stream, &NodeResponse::Hello { version: VERSION }, &[]).await.unwrap();
+        stream
+    }
+
+    async fn receive(stream: &mut TcpStream) -> Option<Bytes> {
+        Some(wire::receive::<NodeRequest>(stream).await.unwrap()?.1)
+    }
+
+    async fn respond(stream: &mut TcpStream, bytes: &[u8]) {
+        wire::send(stream, &NodeResponse::Done(true.into()), bytes).await.unwrap();
+    }
+
+    /// Returns a link whose first call has ended without a response, and the other end.
+    async fn cut_short(opening: Duration) -> (TcpLink, TcpStream) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut link = Dialer::new(None).dial(None, &listener.local_addr().unwrap().to_string());
+        let asked = async {
+            let mut stream = accept(&listener, opening).await;
+            receive(&mut stream).await;
+            stream
+        };
+        let stream = tokio::select! {
+            stream = asked => stream,
+            ended = link.call(NodeRequest::Call, Vec::new()) => panic!("{ended:?}"),
+        };
+        (link, stream)
+    }
+
+    #[tokio::test]
+    async fn a_call_that_has_spent_its_time_on_connecting_leaves_the_connection_to_the_next() {
+        let (mut link, mut stream) = cut_short(Duration::from_millis(500)).await;
+        respond(&mut stream, b"late").await;
+        let answer = async {
+            assert_eq!(receive(&mut stream).await.expect("the connection is kept"), "second");
+            respond(&mut stream, b"its own").await;
+        };
+        let (response, ()) = tokio::join!(link.call(NodeRequest::Call, b"second".into()), answer);
+        assert_eq!(response.unwrap().1, "its own");
+    }
+
+    #[tokio::test]
+    async fn a_new_connection_that_stays_silent_is_closed() {
+        let (_link, mut stream) = cut_short(Duration::ZERO).await;
+        assert_eq!(receive(&mut stream).await, None);
+    }
 }

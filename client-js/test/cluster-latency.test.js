@@ -1,0 +1,33 @@
+// Nodes on a network with latency, where something is always on its way.
+// HELIOS_ROUND_TRIP_MS gives the other tests of the cluster such a network too.
+import assert from 'node:assert/strict';
+import { request } from 'node:http';
+import { test } from 'node:test';
+
+import { poll, startMachines } from './cluster-setup.js';
+import { skipLatency as skip } from './machines.js';
+
+/** Three round trips open a connection. The fourth would end after the 300 ms that a heartbeat may take. */
+const DISTANT = { roundTripMs: 82, envOf: () => ({ HELIOS__CLUSTER__HEARTBEAT: '400ms', HELIOS__CLUSTER__ELECTION_TIMEOUT: '2s' }) };
+
+/** Calls a method over a new connection. Returns the status, or the code of the error. */
+const post = (address, method) => new Promise((resolve) => {
+  const options = { method: 'POST', agent: false, headers: { 'content-type': 'application/json' } };
+  const sent = request(`http://${address}/api/v1/rpc/${method}`, options, (response) => resolve(response.resume().statusCode));
+  sent.on('error', ({ code }) => resolve(code)).end('{}');
+});
+
+test('heartbeats arrive although a connection takes most of their time to open', { skip }, async () => {
+  const machines = await startMachines(3, DISTANT);
+  const leader = await machines.whole();
+  const appends = async (result) => {
+    const lines = (await machines.get(leader, '/metrics')).matchAll(`raft_peer_rpc_total.*"${result}".*"append_entries"} (\\d+)`);
+    return [...lines].reduce((sum, [, count]) => sum + Number(count), 0);
+  };
+  await poll('the server has started', async () => (await post(machines.address(leader), 'demo:echo')) === 200);
+  const [answered, failed] = [await appends('ok'), await appends('error')];
+  const since = async () => [(await appends('ok')) - answered, (await appends('error')) - failed];
+  await poll('30 requests have ended', async () => (await since()).reduce((ok, errors) => ok + errors) >= 30);
+  const [ok, errors] = await since();
+  assert.ok(errors < 6, `${errors} have failed, ${ok} were answered`);
+});

@@ -4,7 +4,9 @@ import assert from 'node:assert/strict';
 import { request } from 'node:http';
 import { test } from 'node:test';
 
-import { poll, startMachines } from './cluster-setup.js';
+import { Starling } from '../src/node.js';
+import { cleanups, poll, spread, startMachines } from './cluster-setup.js';
+import { until } from './helper.js';
 import { skipLatency as skip } from './machines.js';
 
 /** Three round trips open a connection. The fourth would end after the 300 ms that a heartbeat may take. */
@@ -30,4 +32,18 @@ test('heartbeats arrive although a connection takes most of their time to open',
   await poll('30 requests have ended', async () => (await since()).reduce((ok, errors) => ok + errors) >= 30);
   const [ok, errors] = await since();
   assert.ok(errors < 6, `${errors} have failed, ${ok} were answered`);
+});
+
+test('the clients of distant followers keep their sockets while the leader hands over', { skip }, async () => {
+  const machines = await startMachines(3, DISTANT);
+  const losses = [];
+  const clients = machines.numbers.map((number) => new Starling(spread(machines)(number)));
+  for (const client of clients) {
+    cleanups.push(() => client.disconnect());
+    await Promise.all([client.events.once('token'), client.connect()]);
+    client.events.on('disconnected', ({ reason }) => losses.push(reason));
+  }
+  assert.equal(await machines.end(await machines.whole(), 'SIGTERM'), 0);
+  await until('all clients have left the former leader', () => losses.length >= clients.length, 60_000);
+  assert.deepEqual(losses, ['moved', 'moved', 'moved']);
 });

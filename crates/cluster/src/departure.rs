@@ -10,7 +10,8 @@ use tokio::time::{Instant, timeout};
 use crate::node::RaftNode;
 use crate::wire::{Departure, NodeRequest, NodeResponse};
 
-/// How long a leader that stops waits for a follower to take note of it.
+/// How long a leader that stops waits for a follower to take note of it. The notice to a distant
+/// one takes longer, but the election that follows needs twice as many round trips.
 const NOTICE_WAIT: Duration = Duration::from_millis(200);
 
 /// How long a node that stops waits for the others to say whether they can take its clients.
@@ -70,8 +71,10 @@ impl RaftNode {
         let departure = Departure { node: self.id(), window_ms: 0, urls: Vec::new() };
         let members = self.server_metrics().membership_config;
         let others = members.membership().nodes().filter(|(id, _)| **id != self.id());
-        let notices = others
-            .map(|(_, member)| (self.ask)(member.address.clone(), NodeRequest::Leaving(departure.clone())));
+        // Tasks, which outlast the wait.
+        let notices = others.map(|(_, member)| {
+            tokio::spawn((self.ask)(member.address.clone(), NodeRequest::Leaving(departure.clone())))
+        });
         drop(timeout(NOTICE_WAIT, join_all(notices)).await);
     }
 }

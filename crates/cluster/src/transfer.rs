@@ -85,6 +85,11 @@ impl Transfers {
         Ok(end)
     }
 
+    /// Whether the server has handed over already, because this node stops.
+    fn is_prepared(&self) -> bool {
+        !self.is_running() && self.server.get().is_some_and(mpsc::Sender::is_closed)
+    }
+
     /// Whether the node has a server, whose sessions a transfer hands over.
     pub(crate) fn has_sessions(&self) -> bool {
         self.has_sessions.load(Ordering::Relaxed)
@@ -164,10 +169,13 @@ impl RaftNode {
         name: Option<&str>,
     ) -> Result<LeaderTransferred, String> {
         if successor.id != self.id() {
+            let was_prepared = self.transfers.is_prepared();
             let _turn = self.transfers.turn.acquire().await.map_err(|error| error.to_string())?;
             let _end = self.transfers.prepare().await?;
-            // The server may have taken seconds to finish its requests.
-            match self.check_successor(&successor).await {
+            // The server may have taken seconds to finish its requests. If it had done so before,
+            // all clients would wait for this check in vain.
+            let checked = if was_prepared { Ok(()) } else { self.check_successor(&successor).await };
+            match checked {
                 Ok(()) => {}
                 // Nobody is served meanwhile, so a silent node is not asked twice.
                 Err(problem) if name.is_some() => return Err(problem),

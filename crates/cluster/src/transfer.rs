@@ -26,7 +26,8 @@ impl TransferRequest {
     /// Makes the other nodes keep their new clients for the next leader. Until then, they forward
     /// them to this one.
     pub fn hold_clients(&self) {
-        self.still_serves.store(false, Ordering::Relaxed);
+        // A client that has no place in the queue after this call must see it.
+        self.still_serves.store(false, Ordering::SeqCst);
     }
 
     /// Lets the transfer go on, and completes when it has succeeded or failed.
@@ -105,7 +106,7 @@ impl RaftNode {
     /// Whether this node takes clients of others. During a transfer, they wait there for the next
     /// leader.
     pub(crate) fn takes_clients(&self) -> bool {
-        self.leads() && (!self.transfers.is_running() || self.transfers.still_serves.load(Ordering::Relaxed))
+        self.leads() && (!self.transfers.is_running() || self.transfers.still_serves.load(Ordering::SeqCst))
     }
 
     /// The node that is to lead: the named one if it is eligible, or else the other eligible voter

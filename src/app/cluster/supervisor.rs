@@ -174,11 +174,12 @@ impl Supervisor {
                 transfer = &mut prepared => {
                     // Other nodes keep new clients until there is another leader.
                     let Some(request) = transfer else {
-                        arriving.close().for_each(|client| server.serve(client));
+                        arriving.close();
+                        arriving.drain(|client| server.serve(client)).await;
                         return Ok(Next::Stop(Serving::Leader(server, Arc::clone(&tenure))));
                     };
                     request.hold_clients();
-                    arriving.waiting().for_each(|client| server.serve(client));
+                    arriving.drain(|client| server.serve(client)).await;
                     step_down(&relay, (&server, &tenure), HandoverCause::Transfer, request.proceed()).await;
                     break;
                 }

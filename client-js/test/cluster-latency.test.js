@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { request } from 'node:http';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Starling } from '../src/node.js';
 import { cleanups, poll, spread, startMachines } from './cluster-setup.js';
@@ -17,6 +18,41 @@ const post = (address, method) => new Promise((resolve) => {
   const options = { method: 'POST', agent: false, headers: { 'content-type': 'application/json' } };
   const sent = request(`http://${address}/api/v1/rpc/${method}`, options, (response) => resolve(response.resume().statusCode));
   sent.on('error', ({ code }) => resolve(code)).end('{}');
+});
+
+/** Calls it several times in each round trip until the port is closed, and returns the different outcomes. */
+async function postUntilRefused(address, method) {
+  const [outcomes, calls] = [new Set(), []];
+  while (!outcomes.has('ECONNREFUSED')) {
+    calls.push(post(address, method).then((outcome) => outcomes.add(outcome)));
+    await sleep(8);
+  }
+  await Promise.all(calls);
+  return [...outcomes];
+}
+
+/** Restarts a node under calls on its main and its read port, and returns their outcomes. */
+async function restartUnderCalls(machines, node) {
+  const ports = [[machines.address(node), 'demo:echo'], [machines.readAddress(node), 'universe:list']];
+  for (const port of ports) await poll('it answers', async () => (await post(...port)) === 200);
+  const outcomes = Promise.all(ports.map((port) => postUntilRefused(...port)));
+  // Some handshakes have begun by then.
+  await sleep(100);
+  assert.equal(await machines.end(node, 'SIGTERM'), 0);
+  const different = [...new Set((await outcomes).flat())].sort();
+  machines.powerOn(node);
+  return different.join();
+}
+
+test('a node that stops answers or refuses each new connection, and resets none', { skip }, async () => {
+  const machines = await startMachines(3, { roundTripMs: 32 });
+  for (const [role, after] of [['a follower', 1], ['the leader', 0]]) {
+    const attempt = async () => restartUnderCalls(machines, 1 + (((await machines.whole()) - 1 + after) % 3));
+    // A busy machine can delay a handshake for longer than the node waits.
+    const outcomes = [];
+    while (outcomes.length < 3 && !outcomes.includes('200,ECONNREFUSED')) outcomes.push(await attempt());
+    assert.equal(outcomes.at(-1), '200,ECONNREFUSED', `${role}: ${outcomes.join('; ')}`);
+  }
 });
 
 test('heartbeats arrive although a connection takes most of their time to open', { skip }, async () => {

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use thiserror::Error;
 
 use super::builder::HeliosBuilder;
@@ -98,6 +99,12 @@ impl ServerSockets {
             atlas: clone(&self.atlas)?,
             console: clone(&self.console)?,
         })
+    }
+
+    /// [`ListeningSocket::finish_handshakes`] for all of them.
+    pub(super) async fn finish_handshakes(&self) {
+        let all = [Some(&self.gateway), self.atlas.as_ref(), self.console.as_ref()];
+        join_all(all.into_iter().flatten().map(ListeningSocket::finish_handshakes)).await;
     }
 
     /// The addresses for HTTP, and for clients of the store.

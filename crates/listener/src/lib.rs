@@ -7,6 +7,7 @@ mod expiry;
 mod pending;
 pub mod pipelining;
 mod proxy_protocol;
+mod refusal;
 mod reloading;
 mod socket;
 mod tls;
@@ -28,6 +29,7 @@ pub use descriptors::{
 pub use expiry::CertificateExpiry;
 pub use pending::PendingConnections;
 pub use proxy_protocol::ProxyProtocol;
+pub use refusal::{HANDSHAKE_WAIT, refuse_new_connections};
 pub use reloading::ReloadingTls;
 pub use socket::ListeningSocket;
 pub use tls::{TlsError, TlsOptions};

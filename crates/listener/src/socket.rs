@@ -62,7 +62,15 @@ impl ListeningSocket {
         self.tcp.local_addr().map_err(ListenError::Start)
     }
 
-    /// Refuses new connections on all handles of the socket, and calls `serve` with those in its
+    /// Refuses new connections, and waits for the TCP handshakes that are under way, so that
+    /// [`ListeningSocket::shut_down`] resets none. Does nothing if the system cannot refuse them.
+    pub async fn finish_handshakes(&self) {
+        if crate::refuse_new_connections(&self.tcp) {
+            tokio::time::sleep(crate::HANDSHAKE_WAIT).await;
+        }
+    }
+
+    /// Stops listening on all handles of the socket, and calls `serve` with the connections in its
     /// backlog, which a close would reset, as far as file descriptors allow.
     /// Needs a Tokio runtime.
     ///

@@ -265,12 +265,14 @@ impl Proxy {
         BackendEndpoint::new((id, backend), failures, connector, idle, metrics, &shared.generation)
     }
 
-    /// Shuts down gracefully: accepts no new connections, and finishes running requests for as long
-    /// as the options allow. Then all connections are closed.
+    /// Shuts down gracefully: refuses new connections, and finishes the requests that are running
+    /// or on their way, for as long as the options allow. Then all connections are closed.
     pub async fn drain(&self) {
         let shared = &self.shared;
-        shared.closing.cancel();
         let limit = Instant::now() + shared.options.drain_timeout.get();
+        shared.draining.cancel();
+        tokio::time::sleep(listener::HANDSHAKE_WAIT).await;
+        shared.closing.cancel();
         while !shared.clients.is_empty() && Instant::now() < limit {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }

@@ -26,6 +26,8 @@ pub(crate) struct ProxyShared {
     pub(crate) clients: OpenConnections,
     /// Cancelled when the first configuration was applied. Until then, connections wait.
     pub(crate) configured: CancellationToken,
+    /// Cancelled when new connections are refused, and each response ends its connection.
+    pub(crate) draining: CancellationToken,
     /// Cancelled when no new requests are accepted.
     pub(crate) closing: CancellationToken,
     /// Cancelled when all connections must end.
@@ -34,6 +36,7 @@ pub(crate) struct ProxyShared {
 
 impl ProxyShared {
     pub(crate) fn new(options: &ProxyOptions, metrics: ProxyMetrics) -> Arc<Self> {
+        let closing = CancellationToken::new();
         Arc::new(Self {
             trusted: options.trusted(),
             options: options.clone(),
@@ -43,7 +46,8 @@ impl ProxyShared {
             metrics,
             clients: OpenConnections::default(),
             configured: CancellationToken::new(),
-            closing: CancellationToken::new(),
+            draining: closing.child_token(),
+            closing,
             ended: CancellationToken::new(),
         })
     }

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::{SocketAddr, TcpListener as StdListener};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -70,10 +71,15 @@ impl ProxyWorker {
             () = self.shared.configured.cancelled() => {}
             () = self.shared.closing.cancelled() => return,
         }
+        let mut closed = pin!(async {
+            self.shared.draining.cancelled().await;
+            listener::refuse_new_connections(&listener);
+            self.shared.closing.cancelled().await;
+        });
         loop {
             let accepted = tokio::select! {
                 accepted = listener.accept() => accepted,
-                () = self.shared.closing.cancelled() => return,
+                () = &mut closed => return,
             };
             match accepted {
                 Ok((stream, address)) => {

@@ -75,6 +75,7 @@ async fn serve(
     stop.cancelled().await;
     gateway.shared.drain(DrainPhase::Draining);
     gateway.http.end_keep_alive().await;
+    socket.finish_handshakes().await;
     let backlog = ForwardedConnections::on_threads(gateway, 1);
     match &backlog {
         Ok(backlog) => backlog.shut_down_port(server, socket).await,

@@ -127,6 +127,10 @@ impl Supervisor {
                 () = self.stop.cancelled() => break,
             }
         }
+        // Before the wait: it must not be chosen to lead, nor take clients if it has been.
+        relay.begin_drain();
+        arriving.close();
+        self.sockets.finish_handshakes().await;
         drop(open);
         // Without free descriptors, the ports close a moment later.
         self.client_ports().into_iter().flatten().for_each(|port| port.shut_down(clients.clone()));

@@ -1,6 +1,7 @@
 //! The server on the leader of a cluster: it also serves the clients of other nodes, and hands all
 //! of them over when it stops or transfers leadership.
 
+use std::cell::Cell;
 use std::convert::Infallible;
 use std::io;
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use crate::app::shutdown::{
 };
 use crate::gateway::ForwardedConnections;
 use ::cluster::{ClientPort, Departure, Forwarded};
-use listener::ListeningSocket;
+use listener::{HANDSHAKE_WAIT, ListeningSocket, refuse_new_connections};
 use protocol::CloseCode;
 use session::{DrainPhase, MovingClients};
 
@@ -127,15 +128,8 @@ impl RunningServer {
     ) -> MovingClients {
         self.domain.queue.iter().for_each(jobs::JobQueue::drain);
         let keeps_port = closing.is_some() && self.may_answer_by_polling().await;
-        if !keeps_port {
-            self.stop_accepting(closing).await;
-        }
         let started = Instant::now();
-        let earlier = self.earlier_requests.take();
-        let are_stuck =
-            || started.elapsed() > STUCK_DRAIN && earlier.as_ref().is_some_and(|it| it.are_alone());
-        let are_coming = || started.elapsed() < NOTICE_PERIOD || self.gateway.http.owes_responses();
-        let requests = finish_requests(&self.gateway, are_coming, are_stuck).await;
+        let requests = self.finish_last_requests(closing, keeps_port).await;
         if requests > 0 {
             warn!(requests, "the drain timeout ended before all requests were done");
         }
@@ -165,6 +159,31 @@ impl RunningServer {
         self.storage.tasks.cancel();
         info!(moving = moving.count(), took_ms = started.elapsed().as_millis() as u64, "drained");
         moving
+    }
+
+    /// Stops accepting, unless it `keeps_port`, and waits for the requests that run or are on their
+    /// way. Returns how many still run.
+    async fn finish_last_requests(&mut self, closing: Option<&ListeningSocket>, keeps_port: bool) -> i64 {
+        let earlier = self.earlier_requests.take();
+        let refuses = !keeps_port && closing.is_some_and(|socket| refuse_new_connections(&socket.tcp));
+        if !keeps_port && !refuses {
+            self.stop_accepting(closing).await;
+        }
+        // Beside the drain, because the new clients of all nodes wait.
+        let (started, awaits_handshakes) = (Instant::now(), Cell::new(refuses));
+        let handshakes = async {
+            if refuses {
+                tokio::time::sleep(HANDSHAKE_WAIT).await;
+                self.stop_accepting(closing).await;
+                awaits_handshakes.set(false);
+            }
+        };
+        let are_stuck =
+            || started.elapsed() > STUCK_DRAIN && earlier.as_ref().is_some_and(|it| it.are_alone());
+        let are_coming = || {
+            awaits_handshakes.get() || started.elapsed() < NOTICE_PERIOD || self.gateway.http.owes_responses()
+        };
+        join(handshakes, finish_requests(&self.gateway, are_coming, are_stuck)).await.1
     }
 
     /// Whether a polling client may need new connections for the answers to its requests. To lose

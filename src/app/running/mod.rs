@@ -248,7 +248,14 @@ impl RunningServer {
                     records.proxy().drain().await;
                 }
             };
-            let (drained, ()) = tokio::join!(shutdown::drain(&self.gateway), proxy);
+            let gateway = async {
+                if self.domain.proxy.is_some() {
+                    // Its last requests are still on their way.
+                    tokio::time::sleep(2 * listener::HANDSHAKE_WAIT).await;
+                }
+                shutdown::drain(&self.gateway).await
+            };
+            let (drained, ()) = tokio::join!(gateway, proxy);
             self.stop().await;
             drained
         })

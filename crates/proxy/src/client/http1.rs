@@ -66,7 +66,7 @@ pub(super) async fn serve(
             Some(ForwardedAnswer::Response(response)) => {
                 // The rest of a request body that is not read looks like the next request.
                 let read = client.lock().body.is_done() || response.body().is_own() && skip_body(&client);
-                let keep_alive = style.keep_alive && read && !worker.shared.closing.is_cancelled();
+                let keep_alive = style.keep_alive && read && !worker.shared.draining.is_cancelled();
                 let style = ResponseStyle { keep_alive, ..style };
                 match write_answer(&client, response, style, &mut deadline).await {
                     Ok(true) => {}

@@ -35,10 +35,14 @@ pub(crate) async fn serve(worker: Arc<ProxyWorker>, mut transport: ProxyTranspor
         }
         true
     };
-    let closing = worker.shared.closing.clone();
+    let closing = async {
+        worker.shared.closing.cancelled().await;
+        // The request may still be on its way, as after a TLS handshake.
+        tokio::time::sleep(listener::HANDSHAKE_WAIT).await;
+    };
     let started = tokio::select! {
         started = deadline.limit(head_timeout, first) => started,
-        () = closing.cancelled() => return,
+        () = closing => return,
     };
     match started {
         Some(true) if input.starts_with(PREFACE) => http2::serve(worker, transport, input, peer).await,

@@ -66,6 +66,24 @@ fn the_proxy_drains_before_it_ends() {
     assert!(std::net::TcpStream::connect(address).is_err());
 }
 
+#[test]
+#[cfg(target_os = "linux")]
+fn a_request_that_is_on_its_way_when_the_proxy_drains_is_answered() {
+    let backend = Backend::start("one");
+    let is_answered = || {
+        let server = start(&[&backend]);
+        let (address, mut client, mut answer) = (server.address, server.connect(), String::new());
+        let ending = std::thread::spawn(move || block_on(server.proxy.drain()));
+        eventually("it refuses connections", || std::net::TcpStream::connect(address).is_err());
+        let sent = client.write_all(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+        drop(sent.and_then(|()| client.read_to_string(&mut answer)));
+        ending.join().unwrap();
+        answer.starts_with("HTTP/1.1 200") && answer.to_lowercase().contains("connection: close")
+    };
+    // On a busy machine, an attempt can take longer than the proxy waits.
+    assert!((0..10).any(|_| is_answered()));
+}
+
 /// Answers every question for an A record with addresses of 127.0.0.x, and others with nothing.
 /// `hosts` has their last bytes, and can be changed.
 fn name_server(hosts: &[u8], ttl: u8) -> (String, Arc<Mutex<Vec<u8>>>) {

@@ -207,13 +207,24 @@ fn is_request(message: &Received) -> bool {
     matches!(message, Received::Request { .. })
 }
 
+#[tokio::test]
+async fn a_provided_method_is_stored_before_the_answer_and_so_is_its_withdrawal() {
+    let machine = Machine::start(|config| config.services.everyone = true);
+    let mut provider = MockStarling::connect(machine.server.ws_url()).await;
+    for _ in 0..20 {
+        provide(&mut provider, "pay:back").await;
+        assert!(machine.stored("session:service:pay:back").is_object());
+        provider.request("services:withdraw", json!({ "methods": ["pay:back"] })).await.unwrap();
+        assert!(machine.stored("session:service:pay:back").is_null());
+    }
+}
+
 /// A server that stops lets no provider in, and a cluster answers nobody until it has stopped.
 #[tokio::test]
 async fn a_call_that_waits_for_its_provider_to_return_does_not_hold_up_a_stop() {
     let machine = Machine::start(|config| config.services.everyone = true);
     let mut provider = MockStarling::connect(machine.server.ws_url()).await;
     provide(&mut provider, "pay:back").await;
-    until("it is stored", || machine.stored("session:service:pay:back").is_object()).await;
     let mut machine = machine.crash(0);
     let mut caller = machine.server.peer().await;
     let waiting = caller.send_request("pay:back", Some(&json!(1))).await.unwrap();
@@ -264,7 +275,6 @@ async fn calls_wait_for_their_provider_to_return_but_not_for_ever() {
     for name in ["pay:back", "pay:gone", "pay:stricter", "pay:moved"] {
         provide(&mut provider, name).await;
     }
-    until("they are stored", || machine.stored("session:service:pay:moved").is_object()).await;
     let machine = machine.crash(0);
     let methods = machine.server.starlings().filter(|_| true)[0].server().registry.dynamic().clone();
     methods.method("pay:moved", Default::default(), async |_, _: Value| Ok(7)).unwrap();
@@ -294,7 +304,6 @@ async fn only_who_may_provide_a_restored_method_can_withdraw_it() {
     for name in ["bank:send", "pay:send"] {
         provide(&mut provider, name).await;
     }
-    until("they are stored", || machine.stored("session:service:pay:send").is_object()).await;
     machine.configure = |config| config.auth.anonymous = vec!["service:provide:pay".into()];
     let machine = machine.crash(0);
     let both = json!({ "methods": ["bank:send", "pay:send"] });
@@ -314,7 +323,6 @@ async fn thousands_of_provided_methods_are_known_after_a_restart() {
         client.request("services:provide", json!({ "methods": methods })).await.unwrap();
         providers.push(client);
     }
-    until("they are stored", || machine.server.store().view().count(b"session:service:") == 2_000).await;
     let machine = machine.crash(0);
     let methods = machine.server.starlings().filter(|_| true)[0].server().registry.dynamic().describe();
     assert_eq!(methods.iter().filter(|method| method.name.starts_with("device")).count(), 2_000);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::sync::watch;
 
 use crate::api::ProvidedMethod;
 use store::{Command, Condition, Expiry, Store, StoreWork, Value, WorkResult};
@@ -18,6 +19,9 @@ const TOTAL_BYTES_MAX: usize = 16 << 20;
 
 /// The pause after a failed write.
 const RETRY: Duration = Duration::from_secs(1);
+
+/// How long an answer waits for a stalled disk. The method works without its stored description.
+const SAVE_WAIT: Duration = Duration::from_secs(2);
 
 /// The stored descriptions, written in the background (write-behind). Clones share them.
 #[derive(Clone, Debug)]
@@ -36,6 +40,9 @@ struct Catalog {
     /// The methods of which it may have something else.
     unsaved: BTreeSet<String>,
     is_saving: bool,
+    /// How many changes there were, and for how many of them a write has ended.
+    changes: u64,
+    attempted: watch::Sender<u64>,
 }
 
 impl ServiceCatalog {
@@ -64,9 +71,17 @@ impl ServiceCatalog {
             return;
         }
         catalog.unsaved.insert(name.to_owned());
+        catalog.changes += 1;
         if !std::mem::replace(&mut catalog.is_saving, true) {
             actix_rt::spawn(self.clone().save(store));
         }
+    }
+
+    /// Completes when the changes so far are stored, or their write has failed or is late.
+    pub(super) fn saved(&self) -> impl Future<Output = ()> + use<> {
+        let catalog = self.0.lock();
+        let (changes, mut attempted) = (catalog.changes, catalog.attempted.subscribe());
+        async move { drop(tokio::time::timeout(SAVE_WAIT, attempted.wait_for(|it| *it >= changes)).await) }
     }
 
     /// Ignores all further changes.
@@ -75,8 +90,9 @@ impl ServiceCatalog {
     }
 
     async fn save(self, store: Store) {
-        while let Some((names, work)) = self.take_unsaved() {
+        while let Some((names, work, changes)) = self.take_unsaved() {
             let done = store.run_all(work).await;
+            self.0.lock().attempted.send_replace(changes);
             if !done.is_ok_and(|all| all.iter().all(|it| matches!(it, WorkResult::One(Ok(_))))) {
                 tracing::debug!("the methods of services were not persisted yet");
                 self.0.lock().unsaved.extend(names);
@@ -85,12 +101,12 @@ impl ServiceCatalog {
         }
     }
 
-    fn take_unsaved(&self) -> Option<(BTreeSet<String>, Vec<StoreWork>)> {
+    fn take_unsaved(&self) -> Option<(BTreeSet<String>, Vec<StoreWork>, u64)> {
         let mut catalog = self.0.lock();
         let names = std::mem::take(&mut catalog.unsaved);
         let work = names.iter().map(|name| write(name, catalog.descriptions.get(name).cloned())).collect();
         catalog.is_saving = !names.is_empty();
-        catalog.is_saving.then_some((names, work))
+        catalog.is_saving.then_some((names, work, catalog.changes))
     }
 }
 

@@ -6,6 +6,10 @@ mod catalog;
 mod directory;
 mod service;
 
+use std::future::ready;
+
+use futures_util::{FutureExt, TryFutureExt};
+
 use self::catalog::ServiceCatalog;
 use self::directory::ServiceDirectory;
 use super::namespace::Register;
@@ -57,15 +61,16 @@ pub(super) fn add(
 ) {
     let everyone = options.everyone;
     let catalog = ServiceCatalog::new(sessions.durable.then_some(store));
-    let directory = ServiceDirectory::new(to.dynamic(), catalog, everyone);
+    let directory = ServiceDirectory::new(to.dynamic(), catalog.clone(), everyone);
     directory.restore(sessions.disconnection_ttl.get());
     let about = |text: &str| MethodOptions::described(text).idempotent();
     let text = "Provides methods for all clients: calls are passed to this session. Needs the permission service:provide:NAMESPACE.";
-    let mine = directory.clone();
+    let (mine, stored) = (directory.clone(), catalog.clone());
     let options = about(text).with_session().with_schema_of::<ServicesProvideParams>();
     to.handle(api::SERVICES_PROVIDE, options, move |ctx: Context, params: ServicesProvideParams| {
         let provided = provide(&mine, &ctx, everyone, params);
-        async move { provided }
+        let saved = stored.saved();
+        ready(provided).and_then(|provided| saved.map(|()| Ok(provided)))
     });
     let text = "Withdraws methods that this session provides. Running calls are finished.";
     let mine = directory.clone();
@@ -73,7 +78,7 @@ pub(super) fn add(
     to.handle(api::SERVICES_WITHDRAW, options, move |ctx: Context, params: ServicesWithdrawParams| {
         let withdrawn =
             params.methods.iter().filter(|name| mine.withdraw(name, ctx.starling())).count() as u64;
-        async move { Ok::<_, MethodError>(MethodsWithdrawn { withdrawn }) }
+        catalog.saved().map(move |()| Ok::<_, MethodError>(MethodsWithdrawn { withdrawn }))
     });
     let options = MethodOptions {
         permission: Some("admin:services".into()),

@@ -365,6 +365,21 @@ test('the recovery of a session', { timeout: 120_000 }, async (t) => {
     await until('it has the other job', () => leases.includes(second));
   });
 
+  await t.test('does not keep an absent client present beyond the grace', async (t) => {
+    const options = { SUBSCRIBE: 'everyone', PRESENCE: 'true', PRESENCE_GRACE: '50ms' };
+    const room = Object.fromEntries(Object.entries(options).map(([name, value]) => [`HELIOS__TOPICS__NAMESPACES__ROOM__${name}`, value]));
+    const own = await startServer([], { HELIOS__SOCKET_IO__RECOVERY: '1h', ...room });
+    t.after(() => own.stop());
+    const [member, watcher] = [await recoverable(t, undefined, own), await connect(t, own)];
+    const hasMembers = (count) => until(`${count} are present`, async () => (await watcher.emitWithAck('topic:presence', { topic: 'room:a' })).sessions === count);
+    await member.emitWithAck('topic:subscribe', { topic: 'room:a' });
+    await hasMembers(1);
+    await stayAway(member);
+    await hasMembers(0);
+    assert.ok((await connected(member.connect())).recovered);
+    await hasMembers(1);
+  });
+
   await t.test('disconnects the previous socket', async (t) => {
     const socket = await recoverable(t);
     await connect(t, server, { auth: { pid: socket._pid } });

@@ -20,7 +20,7 @@ impl Session {
 
     /// The topics in which the session must be present, with its id and user name.
     pub(crate) fn expected_presence(&self) -> Vec<(String, StarlingId, Option<String>)> {
-        if self.is_disconnected() {
+        if self.is_disconnected() || self.is_absent() {
             return Vec::new();
         }
         let (hub, name) = (&self.shared.hub, self.principal().name().map(str::to_owned));

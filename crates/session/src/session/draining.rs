@@ -62,7 +62,8 @@ impl Session {
 
     /// Notes that the client is absent or back, in a protocol that keeps the session connected
     /// meanwhile. As in a drain, its long polls return, and calls of its methods wait for it. As
-    /// after a disconnect, its workers get no leases, and the calls that it was answering are lost.
+    /// after a disconnect, its workers get no leases, the calls that it was answering are lost, and
+    /// it leaves the presence of its topics after their grace.
     pub fn set_absent(&self, is_absent: bool) {
         let state = self.state.lock();
         let link = state.lifecycle.link();
@@ -70,9 +71,16 @@ impl Session {
         let is_here = link.is_some() && !is_absent;
         self.presence.get_or_init(|| watch::Sender::new(is_here)).send_replace(is_here);
         drop(state);
-        if !is_absent {
-            self.forget_drain();
+        if is_absent {
+            return self.mark_away();
         }
+        self.resume_subscriptions();
+        self.forget_drain();
+    }
+
+    /// Whether the client is absent. It may also be true of one that is disconnected.
+    pub(super) fn is_absent(&self) -> bool {
+        self.presence.get().is_some_and(|is_here| !*is_here.borrow())
     }
 
     pub(super) fn forget_drain(&self) {

@@ -135,7 +135,7 @@ impl Session {
         }
         let StartedSubscription { subscription, position, replay } =
             self.begin(topic, since, options, link)?;
-        if link.is_none() {
+        if link.is_none() || self.is_absent() {
             subscription.mark_away();
         }
         // For a disconnected peer with positions, the history keeps the publications.

@@ -50,13 +50,26 @@ impl Session {
         }
     }
 
+    /// Begins the grace period in all topics. The subscriptions go on.
+    pub(super) fn mark_away(&self) {
+        if let Some(inner) = &*self.subscriptions.0.lock() {
+            inner.all.values().filter_map(|entry| entry.live.as_ref()).for_each(Subscription::mark_away);
+        }
+    }
+
     /// Resumes all subscriptions of a peer that has reconnected.
     pub(super) fn resume_subscriptions(&self) {
         if let Some(inner) = &*self.subscriptions.0.lock() {
             // Under the lock, so that after two concurrent log-ins the name of the last one is set.
             let principal = self.principal();
             let live = inner.all.values().filter(|entry| !entry.is_absent).filter_map(|it| it.live.as_ref());
-            live.for_each(|live| live.mark_present(principal.name()));
+            for live in live {
+                live.mark_present(principal.name());
+                // Only its owner has changed.
+                if self.is_absent() {
+                    live.mark_away();
+                }
+            }
         }
     }
 
@@ -85,7 +98,7 @@ impl Session {
             let entry = inner.as_ref().and_then(|inner| inner.all.get(topic)).filter(|it| !it.is_absent);
             let Some(live) = entry.and_then(|entry| entry.live.as_ref()) else { return };
             live.mark_present(self.principal().name());
-            if is_away {
+            if is_away || self.is_absent() {
                 live.mark_away();
             }
             drop(inner);

@@ -9,6 +9,9 @@ const MESSAGE_MAX = 16 * 1024 * 1024;
 /** Maximum number of fragments of a message. */
 const FRAGMENTS_MAX = 10_000;
 
+/** How long the server may take to end the connection after a close frame of either side. */
+const CLOSING_MS = 3_000;
+
 export class NodeWebSocket {
   /**
    * @param {string} url
@@ -104,8 +107,12 @@ export class NodeWebSocket {
     this.closing = true;
     const payload = code ? Buffer.concat([Buffer.from([code >> 8, code & 0xff]), Buffer.from(reason)]) : Buffer.alloc(0);
     this.frame(8, payload);
-    // Do not keep the process alive if the server does not respond.
-    setTimeout(() => this.socket?.destroy(), 3_000).unref();
+    this.limitClosing();
+  }
+
+  /** A server that never ends the connection, such as one whose machine is gone, must not keep the process alive. */
+  limitClosing() {
+    setTimeout(() => this.socket?.destroy(), CLOSING_MS).unref();
   }
 
   /**
@@ -165,6 +172,7 @@ export class NodeWebSocket {
       const code = payload.length >= 2 ? payload.readUInt16BE(0) : 1005;
       if (!this.closing) this.frame(8, payload.subarray(0, 2));
       this.socket?.end();
+      this.limitClosing();
       return this.finish(code, payload.subarray(2).toString());
     }
     if (opcode !== 0) this.opcode = opcode;

@@ -1,5 +1,6 @@
 // The client against the real server.
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
@@ -291,4 +292,17 @@ test('each attempt has a new connection, so that a balancer can choose another s
   client.connect().catch(() => {});
   await until('it has tried three times', () => sockets.length >= 3);
   assert.equal(new Set(sockets).size, sockets.length);
+});
+
+test('a socket that the server has closed is released although the server never ends the connection', async (t) => {
+  const silent = createHttpServer().on('upgrade', ({ headers }, socket) => {
+    t.after(() => socket.destroy());
+    const accept = createHash('sha1').update(`${headers['sec-websocket-key']}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`).digest('base64');
+    socket.write(`HTTP/1.1 101 OK\r\nupgrade: websocket\r\nconnection: upgrade\r\nsec-websocket-accept: ${accept}\r\n\r\n\x88\x00`, 'latin1');
+  });
+  await once(silent.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => silent.close());
+  const client = new NodeWebSocket(`ws://127.0.0.1:${silent.address().port}/ws`);
+  assert.equal((await new Promise((resolve) => (client.onclose = resolve))).code, 1005);
+  await until('it no longer keeps Node alive', () => client.socket.destroyed);
 });

@@ -46,6 +46,8 @@ export class NodeWebSocket {
      * @param {string} [reason]
      */
     close(code?: number, reason?: string): void;
+    /** A server that never ends the connection, such as one whose machine is gone, must not keep the process alive. */
+    limitClosing(): void;
     /**
      * @param {number} opcode
      * @param {Buffer} payload

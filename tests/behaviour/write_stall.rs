@@ -45,10 +45,15 @@ fn store_keys(cluster: &Cluster) {
 
 /// All clients delete their keys at once. Returns how many of them have succeeded.
 fn delete_keys(address: &str) -> usize {
+    // If that takes long, the leader hands over to the first node that has room again.
+    let is_final = |answer: &String| !answer.starts_with("-TRYAGAIN");
+    let attempts = |client| (0..5).map_while(move |_| send(address, client..=client, "DEL"));
     thread::scope(|scope| {
-        let delete = |client| scope.spawn(move || send(address, client..=client, "DEL"));
+        let delete = |client| scope.spawn(move || attempts(client).find(is_final));
         let clients = Vec::from_iter((0..CLIENTS).map(delete));
-        clients.into_iter().filter_map(|it| it.join().unwrap()).filter(|answer| answer == ":250").count()
+        let answers = Vec::from_iter(clients.into_iter().map(|it| it.join().unwrap()));
+        println!("the deletions were answered with {answers:?}");
+        answers.iter().flatten().filter(|answer| *answer == ":250").count()
     })
 }
 

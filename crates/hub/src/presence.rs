@@ -165,9 +165,9 @@ impl Presence {
         PresenceChanged::Yes
     }
 
-    /// Marks a session as disconnected. Returns the number of its absence.
+    /// Marks a session as disconnected. Returns the number of its absence, if that begins now.
     pub(super) fn mark_away(&mut self, session: StarlingId) -> Option<u32> {
-        let entry = self.sessions.get_mut(&session)?;
+        let entry = self.sessions.get_mut(&session).filter(|entry| entry.away.is_none())?;
         self.absences = self.absences.wrapping_add(1);
         entry.away = Some(self.absences);
         entry.away

@@ -77,6 +77,15 @@ fn a_user_joins_with_the_first_session_and_leaves_with_the_last() {
 }
 
 #[test]
+fn the_grace_of_a_session_that_is_away_does_not_begin_again() {
+    let (mut presence, id) = (Presence::default(), ids(1)[0]);
+    presence.join(id, None, None, 1);
+    let absence = presence.mark_away(id).unwrap();
+    assert_eq!(presence.mark_away(id), None);
+    assert_eq!(presence.leave_if_absent(id, absence), PresenceChanged::Yes);
+}
+
+#[test]
 fn who_comes_back_in_time_has_not_left() {
     let (mut presence, ids) = (Presence::default(), ids(2));
     presence.join(ids[0], Some("ann"), None, 1);
@@ -158,7 +167,7 @@ proptest! {
                 }
                 3 => {
                     let absence = presence.mark_away(id);
-                    sessions.entry(id).and_modify(|session| session.1 = absence);
+                    sessions.entry(id).and_modify(|session| session.1 = session.1.or(absence));
                 }
                 4 => if let Some(absence) = sessions.get(&id).and_then(|session| session.1) {
                     presence.leave_if_absent(id, absence);

@@ -133,7 +133,11 @@ impl TcpLink {
         request: NodeRequest,
         bytes: Vec<u8>,
     ) -> io::Result<(NodeResponse, Bytes)> {
-        let Connection { mut stream, opened_in } = self.connect().await?;
+        let is_of_earlier_call = self.preparing.is_some();
+        let Connection { mut stream, opened_in } = match self.connect().await {
+            Err(_) if is_of_earlier_call => self.connect().await?,
+            connected => connected?,
+        };
         let (mut answer, response) = oneshot::channel();
         self.preparing = Some(AbortOnDropHandle::new(tokio::spawn(async move {
             let given_up = answer.closed().then(|()| sleep(opened_in));
@@ -174,6 +178,10 @@ mod tests {
 
     use super::*;
 
+    async fn listen() -> TcpListener {
+        TcpListener::bind("127.0.0.1:0").await.unwrap()
+    }
+
     /// Accepts a connection, whose opening takes so long.
     async fn accept(listener: &TcpListener, opening: Duration) -> TcpStream {
         let (mut stream, _) = listener.accept().await.unwrap();
@@ -192,11 +200,10 @@ mod tests {
     }
 
     /// Returns a link whose first call has ended without a response, and the other end.
-    async fn cut_short(opening: Duration) -> (TcpLink, TcpStream) {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    async fn cut_short(listener: &TcpListener, opening: Duration) -> (TcpLink, TcpStream) {
         let mut link = Dialer::new(None).dial(None, &listener.local_addr().unwrap().to_string());
         let asked = async {
-            let mut stream = accept(&listener, opening).await;
+            let mut stream = accept(listener, opening).await;
             receive(&mut stream).await;
             stream
         };
@@ -209,7 +216,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_call_that_has_spent_its_time_on_connecting_leaves_the_connection_to_the_next() {
-        let (mut link, mut stream) = cut_short(Duration::from_millis(500)).await;
+        let (mut link, mut stream) = cut_short(&listen().await, Duration::from_millis(500)).await;
         respond(&mut stream, b"late").await;
         let answer = async {
             assert_eq!(receive(&mut stream).await.expect("the connection is kept"), "second");
@@ -220,8 +227,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_new_connection_that_stays_silent_is_closed() {
-        let (_link, mut stream) = cut_short(Duration::ZERO).await;
+    async fn a_new_connection_that_stays_silent_is_closed_and_does_not_fail_the_next_call() {
+        let listener = listen().await;
+        let (mut link, mut stream) = cut_short(&listener, Duration::ZERO).await;
         assert_eq!(receive(&mut stream).await, None);
+        tokio::spawn(async move {
+            let mut stream = accept(&listener, Duration::ZERO).await;
+            receive(&mut stream).await;
+            respond(&mut stream, b"its own").await;
+        });
+        assert_eq!(link.call(NodeRequest::Call, Vec::new()).await.unwrap().1, "its own");
     }
 }

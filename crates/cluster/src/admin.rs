@@ -50,7 +50,7 @@ impl RaftNode {
 
     /// Whether this node is the leader, once an election is over. After a transfer, the winner can
     /// be the last to know.
-    async fn leads_after_election(&self) -> bool {
+    pub(crate) async fn leads_after_election(&self) -> bool {
         let waiting = self.raft.wait(Some(ELECTION_WAIT));
         let elected = waiting.metrics(|now| now.current_leader.is_some(), "an election").await;
         elected.is_ok() && self.raft.is_leader()

@@ -12,7 +12,6 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use crate::admin_request::AdminRequest;
 use crate::administrator::Administrator;
 use crate::error::ClusterError;
 use crate::node::RaftNode;
@@ -25,7 +24,6 @@ use crate::tcp::Dialer;
 use crate::tls::NodeTls;
 use crate::transfer::TransferRequest;
 use crate::uplink::Uplink;
-use crate::wire::NodeResponse;
 
 /// Stack of the threads that execute requests: long keys and large commits need it. Unused stack
 /// takes no memory.
@@ -232,10 +230,9 @@ fn spawn_server(runtime: &Runtime, server: NodeServer, listener: TcpListener) {
 fn spawn_hand_over(runtime: &Runtime, node: Arc<RaftNode>) -> JoinHandle<()> {
     runtime.spawn(async move {
         if node.replica.leads()
-            && let NodeResponse::Error { text, .. } =
-                node.administer(AdminRequest::Transfer { node: None }).await
+            && let Err(reason) = node.hand_over().await
         {
-            tracing::info!(reason = text, "leadership was not handed over");
+            tracing::info!(reason, "leadership was not handed over");
         }
     })
 }

@@ -86,11 +86,6 @@ impl Transfers {
         Ok(end)
     }
 
-    /// Whether the server has handed over already, because this node stops.
-    fn is_prepared(&self) -> bool {
-        !self.is_running() && self.server.get().is_some_and(mpsc::Sender::is_closed)
-    }
-
     /// Whether the node has a server, whose sessions a transfer hands over.
     pub(crate) fn has_sessions(&self) -> bool {
         self.has_sessions.load(Ordering::Relaxed)
@@ -170,23 +165,36 @@ impl RaftNode {
         name: Option<&str>,
     ) -> Result<LeaderTransferred, String> {
         if successor.id != self.id() {
-            let was_prepared = self.transfers.is_prepared();
             let _turn = self.transfers.turn.acquire().await.map_err(|error| error.to_string())?;
             let _end = self.transfers.prepare().await?;
-            // The server may have taken seconds to finish its requests. If it had done so before,
-            // all clients would wait for this check in vain.
-            let checked = if was_prepared { Ok(()) } else { self.check_successor(&successor).await };
-            match checked {
+            if self.draining.load(Ordering::Relaxed) {
+                return Err("the leader stops, and hands over when its server has drained".to_owned());
+            }
+            // The server may have taken seconds to finish its requests.
+            match self.check_successor(&successor).await {
                 Ok(()) => {}
                 // Nobody is served meanwhile, so a silent node is not asked twice.
                 Err(problem) if name.is_some() => return Err(problem),
                 Err(_) => successor = self.successor(None).await?,
             }
-            let (id, limit) = (successor.id, self.transfer_timeout());
-            self.raft.trigger().transfer_leader(id).await.map_err(|error| error.to_string())?;
-            let took_over = self.raft.wait(Some(limit)).current_leader(id, "a transfer of leadership").await;
-            took_over.map_err(|_| format!("{} did not take over in time", successor.name))?;
+            self.let_lead(&successor).await?;
         }
         Ok(LeaderTransferred { leader: Some(successor.name) })
+    }
+
+    /// Hands leadership over because this node stops. Its server has drained already.
+    pub(crate) async fn hand_over(&self) -> Result<(), String> {
+        let _turn = self.transfers.turn.acquire().await.map_err(|error| error.to_string())?;
+        if !self.leads_after_election().await {
+            return Ok(());
+        }
+        self.let_lead(&self.successor(None).await?).await
+    }
+
+    async fn let_lead(&self, successor: &ClusterPeer) -> Result<(), String> {
+        let (id, limit) = (successor.id, self.transfer_timeout());
+        self.raft.trigger().transfer_leader(id).await.map_err(|error| error.to_string())?;
+        let took_over = self.raft.wait(Some(limit)).current_leader(id, "a transfer of leadership").await;
+        took_over.map(drop).map_err(|_| format!("{} did not take over in time", successor.name))
     }
 }

@@ -4,6 +4,7 @@
 
 mod eligibility;
 mod gray_failures;
+mod handover;
 mod history;
 mod invalid_requests;
 mod lagging;

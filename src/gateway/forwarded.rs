@@ -114,7 +114,7 @@ impl ForwardedConnections {
 async fn move_clients(gateway: GatewayState, mut departures: broadcast::Receiver<Departure>) {
     loop {
         match departures.recv().await {
-            Ok(Departure { node, window_ms, urls }) => {
+            Ok(Departure { node, window_ms, urls, .. }) => {
                 gateway.http.disable_keep_alive_via(node);
                 let window = Duration::from_millis(window_ms);
                 gateway.starlings.announce_move(node, window, &urls);

@@ -10,10 +10,6 @@ use tokio::time::{Instant, timeout};
 use crate::node::RaftNode;
 use crate::wire::{Departure, NodeRequest, NodeResponse};
 
-/// How long a leader that stops waits for a follower to take note of it. The notice to a distant
-/// one takes longer, but the election that follows needs twice as many round trips.
-const NOTICE_WAIT: Duration = Duration::from_millis(200);
-
 /// How long a node that stops waits for the others to say whether they can take its clients.
 const PROBE_WAIT: Duration = Duration::from_secs(1);
 
@@ -55,26 +51,34 @@ impl RaftNode {
         if now.current_leader == Some(departure.node) {
             *self.ending_term.lock() = Some((now.vote.leader_id.term, Instant::now()));
         }
-        self.departures.send(departure).is_ok()
+        // Such a notice may arrive when this node leads, and its sender forwards clients again.
+        !departure.is_handover && self.departures.send(departure).is_ok()
     }
 
     /// Whether the leader of a term is handing over, and so closes the connections of its clients
     /// itself. Its notice expires, because the term goes on after a transfer that has failed.
     pub(crate) fn is_handing_over(&self, term: u64) -> bool {
-        let limit = NOTICE_WAIT + self.transfer_timeout();
+        let limit = self.notice_wait() + self.transfer_timeout();
         self.ending_term.lock().is_some_and(|(ending, since)| ending == term && since.elapsed() < limit)
     }
 
     /// Tells the followers that this leader stops. One that does not hear it disconnects its
     /// clients at the change.
     pub(crate) async fn announce_handover(&self) {
-        let departure = Departure { node: self.id(), window_ms: 0, urls: Vec::new() };
-        let members = self.server_metrics().membership_config;
-        let others = members.membership().nodes().filter(|(id, _)| **id != self.id());
-        // Tasks, which outlast the wait.
-        let notices = others.map(|(_, member)| {
-            tokio::spawn((self.ask)(member.address.clone(), NodeRequest::Leaving(departure.clone())))
-        });
-        drop(timeout(NOTICE_WAIT, join_all(notices)).await);
+        let departure = Departure { node: self.id(), window_ms: 0, urls: Vec::new(), is_handover: true };
+        let mut awaited = Vec::new();
+        for peer in self.peers().iter().filter(|peer| peer.id != self.id()) {
+            // A task, which outlasts the wait.
+            let notice =
+                tokio::spawn((self.ask)(peer.address.clone(), NodeRequest::Leaving(departure.clone())));
+            awaited.extend(self.hears(peer).then_some(notice));
+        }
+        drop(timeout(self.notice_wait(), join_all(awaited)).await);
+    }
+
+    /// How long a leader waits for its followers to take note of a handover: the four round trips
+    /// of a new connection, at the greatest distance that the heartbeat allows.
+    fn notice_wait(&self) -> Duration {
+        3 * self.options.heartbeat.get()
     }
 }

@@ -25,11 +25,15 @@ impl RaftNode {
         self.peers().into_iter().filter(|peer| peer.votes).collect()
     }
 
-    /// Whether those that answer the heartbeats of this node are a majority without it.
+    /// Whether a follower answers the heartbeats of this node.
+    pub(crate) fn hears(&self, peer: &ClusterPeer) -> bool {
+        !peer.leads && peer.contact_ms.is_some_and(|ms| ms < self.options.election_timeout.as_ms())
+    }
+
+    /// Whether those that it [hears](RaftNode::hears) are a majority without it.
     pub(crate) fn followers_are_majority(&self) -> bool {
-        let (voters, silence_max) = (self.voters(), self.options.election_timeout.as_ms());
-        let is_up = |peer: &&ClusterPeer| !peer.leads && peer.contact_ms.is_some_and(|ms| ms < silence_max);
-        voters.iter().filter(is_up).count() > voters.len() / 2
+        let voters = self.voters();
+        voters.iter().filter(|peer| self.hears(peer)).count() > voters.len() / 2
     }
 
     /// On the leader: checks that a node is up, and less than an election timeout behind.

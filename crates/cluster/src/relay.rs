@@ -98,7 +98,8 @@ impl Relay {
     /// node, spread over `window`. Returns whether they are asked.
     pub async fn announce_departure(&self, window: Duration) -> bool {
         let urls = self.client_urls().await;
-        let departure = Departure { node: self.node.id(), window_ms: window.as_millis() as u64, urls };
+        let (node, window_ms) = (self.node.id(), window.as_millis() as u64);
+        let departure = Departure { node, window_ms, urls, is_handover: false };
         let (notice, began) = (NodeRequest::Leaving(departure), Instant::now());
         loop {
             let ask = async { exchange(&mut self.dial_leader(&self.dialer).await?, &notice, &[]).await };

@@ -154,6 +154,10 @@ pub struct Departure {
     /// The `cluster.client_url` of the nodes that can take them.
     #[serde(default)]
     pub urls: Vec<String>,
+    /// Whether it is a leader that hands over, and so moves its clients itself. Older versions
+    /// never set it.
+    #[serde(default)]
+    pub is_handover: bool,
 }
 
 /// A port for clients.

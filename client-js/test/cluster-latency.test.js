@@ -13,6 +13,8 @@ import { skipLatency as skip } from './machines.js';
 /** Three round trips open a connection. The fourth would end after the 300 ms that a heartbeat may take. */
 const DISTANT = { roundTripMs: 82, envOf: () => ({ HELIOS__CLUSTER__HEARTBEAT: '400ms', HELIOS__CLUSTER__ELECTION_TIMEOUT: '2s' }) };
 
+const CONSOLE_PORT = 8070;
+
 /** Calls a method over a new connection. Returns the status, or the code of the error. */
 const post = (address, method) => new Promise((resolve) => {
   const options = { method: 'POST', agent: false, headers: { 'content-type': 'application/json' } };
@@ -31,9 +33,10 @@ async function postUntilRefused(address, method) {
   return [...outcomes];
 }
 
-/** Restarts a node under calls on its main and its read port, and returns their outcomes. */
+/** Restarts a node under calls on its ports for HTTP, and returns their outcomes. */
 async function restartUnderCalls(machines, node) {
-  const ports = [[machines.address(node), 'demo:echo'], [machines.readAddress(node), 'universe:list']];
+  const consolePort = machines.address(node).replace(/\d+$/, CONSOLE_PORT);
+  const ports = [[machines.address(node), 'demo:echo'], [consolePort, 'demo:echo'], [machines.readAddress(node), 'universe:list']];
   for (const port of ports) await poll('it answers', async () => (await post(...port)) === 200);
   const outcomes = Promise.all(ports.map((port) => postUntilRefused(...port)));
   // Some handshakes have begun by then.
@@ -45,7 +48,7 @@ async function restartUnderCalls(machines, node) {
 }
 
 test('a node that stops answers or refuses each new connection, and resets none', { skip }, async () => {
-  const machines = await startMachines(3, { roundTripMs: 32 });
+  const machines = await startMachines(3, { roundTripMs: 32, envOf: () => ({ HELIOS__CONSOLE__LISTEN: `0.0.0.0:${CONSOLE_PORT}` }) });
   for (const [role, after] of [['a follower', 1], ['the leader', 0]]) {
     const attempt = async () => restartUnderCalls(machines, 1 + (((await machines.whole()) - 1 + after) % 3));
     // A busy machine can delay a handshake for longer than the node waits.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ::cluster::{ClientPort, ClusterNode, Forwarded, TransferRequest};
 use futures_util::FutureExt;
-use listener::{DescriptorReserve, client_descriptors};
+use listener::{DescriptorReserve, client_descriptors, refuse_new_connections};
 use session::Leadership;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -179,6 +179,10 @@ impl Supervisor {
                     // Other nodes keep new clients until there is another leader.
                     let Some(request) = transfer else {
                         arriving.close();
+                        // Its handshakes end with those of the gateway, for which the drain waits.
+                        if let Some(console) = &self.sockets.console {
+                            refuse_new_connections(&console.tcp);
+                        }
                         arriving.drain(|client| server.serve(client)).await;
                         return Ok(Next::Stop(Serving::Leader(server, Arc::clone(&tenure))));
                     };

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { poll, spread, startLoad, startMachines } from './cluster-setup.js';
 import { skipFirewall as skip } from './machines.js';
@@ -86,4 +87,16 @@ test('a certificate that is not trusted is logged, and new files are used withou
   await machines.end(leader, 'SIGKILL');
   machines.powerOn(leader);
   await machines.whole();
+});
+
+test('a handover needs no new connection between the nodes', { skip }, async () => {
+  const machines = await startMachines(3);
+  // The pools are emptied 2 to 4 s after the rule, which a busy machine may miss.
+  await poll('leadership is transferred', async () => {
+    const leader = await machines.whole();
+    // Its server has started, and the others have filled their pools.
+    await sleep(1_000);
+    for (const node of machines.numbers) machines.drop(node, { inbound: 'tcp flags == syn' });
+    return machines.transfer(1 + (leader % 3)).finally(() => machines.dropNothing());
+  });
 });

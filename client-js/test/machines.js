@@ -159,7 +159,7 @@ export class Machines {
   }
 
   /**
-   * Drops some of the packets between a node and the others, for good. Only receivers drop them, so no sender is told.
+   * Drops some of the packets between a node and the others. Only receivers drop them, so no sender is told.
    * @param {number} node @param {{ inbound?: string, outbound?: string }} matches expressions of nftables
    */
   drop(node, { inbound, outbound }) {
@@ -168,6 +168,11 @@ export class Machines {
       const chain = 'add table faults; add chain faults input { type filter hook input priority 0; }';
       if (match) ip(`netns exec j${ID}-${receiver} nft ${chain}; add rule faults input ip saddr ${senders} ${match} drop`);
     }
+  }
+
+  /** Undoes `drop`. */
+  dropNothing() {
+    for (const node of this.numbers) ip(`netns exec j${ID}-${node} nft flush ruleset`);
   }
 
   /** Drops all packets of the connections that a node has to the others now, like a firewall that has lost its state. */

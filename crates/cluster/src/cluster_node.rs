@@ -4,6 +4,7 @@ use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 
+use futures_util::TryFutureExt;
 use listener::ListenError;
 use store::{FlushMode, Health, ReplicaStart, Store, StoreDeps, StoreOptions, Tenure, open_replica};
 use tokio::runtime::{Builder, Handle, Runtime};
@@ -219,7 +220,10 @@ fn spawn_node(
     options: &ClusterOptions,
     dialer: Arc<Dialer>,
 ) -> JoinHandle<Result<Arc<RaftNode>, ClusterError>> {
-    runtime.spawn(RaftNode::start((start, opened), member, options.clone(), dialer, FlushMode::Thread))
+    let starting =
+        RaftNode::start((start, opened), member, options.clone(), Arc::clone(&dialer), FlushMode::Thread);
+    let keep_pools = move |node: &Arc<RaftNode>| node.spawn(Arc::clone(node).keep_pools((*dialer).clone()));
+    runtime.spawn(starting.inspect_ok(keep_pools))
 }
 
 fn spawn_server(runtime: &Runtime, server: NodeServer, listener: TcpListener) {

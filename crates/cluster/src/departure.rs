@@ -36,8 +36,9 @@ impl RaftNode {
         }
         let members = self.server_metrics().membership_config;
         let others = members.membership().nodes().filter(|(id, _)| **id != self.id());
-        let probes =
-            others.map(|(_, member)| timeout(PROBE_WAIT, self.ask(&member.address, NodeRequest::Describe)));
+        let probes = others.map(|(id, member)| {
+            timeout(PROBE_WAIT, (self.ask)(Some(*id), &member.address, NodeRequest::Describe))
+        });
         let urls = join_all(probes).await.into_iter().filter_map(|answer| match answer {
             Ok(Ok(NodeResponse::Description(node))) => node.client_url,
             _ => None,
@@ -68,9 +69,9 @@ impl RaftNode {
         let departure = Departure { node: self.id(), window_ms: 0, urls: Vec::new(), is_handover: true };
         let mut awaited = Vec::new();
         for peer in self.peers().iter().filter(|peer| peer.id != self.id()) {
+            let request = NodeRequest::Leaving(departure.clone());
             // A task, which outlasts the wait.
-            let notice =
-                tokio::spawn((self.ask)(peer.address.clone(), NodeRequest::Leaving(departure.clone())));
+            let notice = tokio::spawn((self.ask)(Some(peer.id), &peer.address, request));
             awaited.extend(self.hears(peer).then_some(notice));
         }
         drop(timeout(self.notice_wait(), join_all(awaited)).await);

@@ -17,7 +17,8 @@ impl RaftNode {
     /// What is wrong with this node although it answers. Heartbeats do not tell the leader.
     pub(crate) fn problem(&self) -> Option<&'static str> {
         let stalled = || self.replica.is_disk_stalled().then_some("its disk is stalled");
-        self.draining.load(Ordering::Relaxed).then_some("it is stopping").or_else(stalled)
+        let is_stopping = self.draining.load(Ordering::Relaxed) || self.closing.is_cancelled();
+        is_stopping.then_some("it is stopping").or_else(stalled)
     }
 
     /// The nodes that vote.
@@ -55,11 +56,11 @@ impl RaftNode {
         }
     }
 
-    /// Asks a node who it is, over a new connection.
+    /// Asks a node how it is.
     pub(crate) async fn description_of(&self, peer: &ClusterPeer) -> Result<Description, String> {
-        match self.ask(&peer.address, NodeRequest::Describe).await {
-            Ok(NodeResponse::Description(found)) if found.node == peer.id => Ok(found),
-            Ok(_) => Err("another node has its address".to_owned()),
+        match (self.ask)(Some(peer.id), &peer.address, NodeRequest::Describe).await {
+            Ok(NodeResponse::Description(found)) => Ok(found),
+            Ok(other) => Err(other.into_error().to_string()),
             Err(error) => Err(format!("it does not answer ({error})")),
         }
     }

@@ -9,8 +9,8 @@
 //! `snapshot_transfer` (between nodes), `node`, `lease`, `proposer`, `members`, `admission`,
 //! `removal`, `admin`, `transfer`, `maintenance`, `clock_skew`, `disk_space`, `free_space`,
 //! `write_stall`, `disk_stall`, `replication_stall`, `reachability`, `quorum_loss`, `drift`,
-//! `statistics`; `tcp`, `resolver`, `server`, `relay`, `uplink`, `multiplex`, `departure`, `rpc`,
-//! `leader_channel`, `read_index`, `cluster_node` (sockets and threads).
+//! `statistics`; `tcp`, `pool`, `resolver`, `server`, `relay`, `uplink`, `multiplex`, `departure`,
+//! `rpc`, `leader_channel`, `read_index`, `cluster_node` (sockets and threads).
 
 mod admin;
 mod admin_request;
@@ -46,6 +46,7 @@ mod node;
 mod options;
 mod pipe;
 mod pipelined;
+mod pool;
 mod predecessor;
 mod proposer;
 mod quorum_loss;

@@ -32,14 +32,14 @@ const SNAPSHOT: Duration = Duration::from_secs(600);
 const UNUSED_STORE_ADVICE: &str = "start it with an empty directory, or begin a new cluster with that store \
     (without --join, and with new nodes only)";
 
-/// Asks the node at an address.
+/// Asks a node, or whichever has the address.
 pub(crate) type AskAnyone =
-    Box<dyn Fn(String, NodeRequest) -> BoxFuture<'static, io::Result<NodeResponse>> + Send + Sync>;
+    Box<dyn Fn(Option<u64>, &str, NodeRequest) -> BoxFuture<'static, io::Result<NodeResponse>> + Send + Sync>;
 
 pub(crate) fn ask_anyone<D: Dial>(dial: &Arc<D>) -> AskAnyone {
     let dial = Arc::clone(dial);
-    Box::new(move |address, request| {
-        let mut link = dial.dial(None, &address);
+    Box::new(move |node, address, request| {
+        let mut link = dial.dial(node, address);
         async move { ask(&mut link, request).await }.boxed()
     })
 }
@@ -175,8 +175,9 @@ impl RaftNode {
         known
     }
 
+    /// Asks whichever node has the address, over a new connection.
     pub(crate) async fn ask(&self, address: &str, request: NodeRequest) -> io::Result<NodeResponse> {
-        (self.ask)(address.to_owned(), request).await
+        (self.ask)(None, address, request).await
     }
 
     async fn begin(&self) -> Result<(), String> {

@@ -86,7 +86,6 @@ pub(crate) struct RaftNode {
     pub(crate) resuming: AtomicBool,
     /// Addresses of nodes whose cluster this one was told to join.
     pub(crate) invited: Mutex<Vec<String>>,
-    /// Asks the node at an address.
     pub(crate) ask: AskAnyone,
     pub(crate) statistics: Arc<Statistics>,
     /// Cancelled when the node stops.

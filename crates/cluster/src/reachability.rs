@@ -70,7 +70,9 @@ impl RaftNode {
         (cut_off.len() >= majority).then_some(cut_off)
     }
 
+    /// Whether a new connection to a node can be opened.
     async fn reaches(&self, peer: &ClusterPeer) -> bool {
-        peer.id == self.id() || self.description_of(peer).await.is_ok()
+        let is_it = |answer| matches!(answer, NodeResponse::Description(found) if found.node == peer.id);
+        peer.id == self.id() || self.ask(&peer.address, NodeRequest::Describe).await.is_ok_and(is_it)
     }
 }

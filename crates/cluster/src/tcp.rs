@@ -1,7 +1,8 @@
 //! Connections to other nodes: over TCP, with TLS that both sides verify.
 
 use std::io;
-use std::sync::Arc;
+use std::mem::take;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use base::race_attempts;
@@ -15,12 +16,16 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::network::{Dial, NodeLink};
 use crate::options::ClusterTls;
+use crate::pool::{ConnectionPool, ConnectionPools};
 use crate::resolver::NodeResolver;
 use crate::tls::{self, NodeTls};
 use crate::wire::{self, NodeRequest, NodeResponse, VERSION};
 
 /// How long a connection may take to open.
 pub(crate) const CONNECT: Duration = Duration::from_secs(2);
+
+/// The most bytes that a hedged request sends twice.
+const HEDGED_BYTES_MAX: usize = 256 << 10;
 
 /// A connection, with TLS or without.
 pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send + Sync {}
@@ -32,8 +37,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send + Sync> Stream for S {}
 pub(crate) struct Dialer {
     tls: Option<Arc<NodeTls>>,
     resolver: Arc<NodeResolver>,
-    /// Whether clients ask for the connections, which must leave file descriptors for other things.
-    for_clients: bool,
+    pub(crate) pools: Arc<ConnectionPools>,
+    /// Whether its connections may take the file descriptors that clients must leave.
+    uses_reserve: bool,
 }
 
 /// A way to one node.
@@ -41,6 +47,8 @@ pub(crate) struct TcpLink {
     dialer: Dialer,
     node: Option<u64>,
     address: String,
+    /// For the first call only: a link to an overloaded node would keep emptying it.
+    pool: Weak<ConnectionPool>,
     /// The open connection, unless a call was cut short: its response could be taken for that of
     /// the next one.
     stream: Option<BufReader<Box<dyn Stream>>>,
@@ -57,11 +65,11 @@ struct Connection {
 
 impl Dialer {
     pub(crate) fn new(tls: Option<Arc<NodeTls>>) -> Self {
-        Self { tls, resolver: Arc::default(), for_clients: false }
+        Self { tls, resolver: Arc::default(), pools: Arc::default(), uses_reserve: true }
     }
 
-    pub(crate) fn for_clients(&self) -> Self {
-        Self { for_clients: true, ..self.clone() }
+    pub(crate) fn without_reserve(&self) -> Self {
+        Self { uses_reserve: false, ..self.clone() }
     }
 
     pub(crate) async fn connect(&self, address: &str, node: Option<u64>) -> io::Result<Box<dyn Stream>> {
@@ -76,7 +84,7 @@ impl Dialer {
         let attempts = self.resolver.resolve(address).await?.into_iter().map(TcpStream::connect);
         let stream = race_attempts(attempts, sleep).await;
         let stream = stream.ok_or_else(|| io::Error::other("the name has no address"))??;
-        if self.for_clients && !listener::leaves_descriptors(&stream) {
+        if !self.uses_reserve && !listener::leaves_descriptors(&stream) {
             return Err(io::Error::other("too many clients are connected to this node"));
         }
         stream.set_nodelay(true)?;
@@ -105,7 +113,15 @@ impl Dial for Dialer {
     type Link = TcpLink;
 
     fn dial(&self, node: Option<u64>, address: &str) -> TcpLink {
-        TcpLink { dialer: self.clone(), node, address: address.to_owned(), stream: None, preparing: None }
+        let pool = node.map(|node| self.pools.get(node, address)).unwrap_or_default();
+        TcpLink {
+            dialer: self.clone(),
+            node,
+            address: address.to_owned(),
+            pool,
+            stream: None,
+            preparing: None,
+        }
     }
 }
 
@@ -152,11 +168,43 @@ impl TcpLink {
         self.stream = Some(self.connect().await?.stream);
         response.await.map_err(io::Error::other)
     }
+
+    /// Takes a connection from the pool, if the request may be sent twice.
+    fn take_pooled(&mut self, request: &NodeRequest, bytes: &[u8]) -> Option<Box<dyn Stream>> {
+        let may_be_hedged = request.is_idempotent() && bytes.len() <= HEDGED_BYTES_MAX;
+        take(&mut self.pool).upgrade().filter(|_| may_be_hedged)?.take()
+    }
+
+    /// Makes a call over a connection of the pool, and over a new one if that fails or is slow (a
+    /// hedged request): a firewall may have forgotten it.
+    async fn call_hedged(
+        &mut self,
+        pooled: Box<dyn Stream>,
+        request: &NodeRequest,
+        bytes: &[u8],
+    ) -> io::Result<(NodeResponse, Bytes)> {
+        let attempts = [Some(pooled), None].map(async |pooled| {
+            let mut stream = BufReader::new(match pooled {
+                Some(stream) => stream,
+                None => self.dialer.connect(&self.address, self.node).await?,
+            });
+            exchange(&mut stream, request, bytes).await.map(|response| (stream, response))
+        });
+        let (stream, response) =
+            race_attempts(attempts, sleep).await.ok_or(io::ErrorKind::NotConnected)??;
+        self.stream = Some(stream);
+        Ok(response)
+    }
 }
 
 impl NodeLink for TcpLink {
     async fn call(&mut self, request: NodeRequest, bytes: Vec<u8>) -> io::Result<(NodeResponse, Bytes)> {
-        let Some(mut stream) = self.stream.take() else { return self.connect_and_call(request, bytes).await };
+        let Some(mut stream) = self.stream.take() else {
+            return match self.take_pooled(&request, &bytes) {
+                Some(pooled) => Box::pin(self.call_hedged(pooled, &request, &bytes)).await,
+                None => self.connect_and_call(request, bytes).await,
+            };
+        };
         let response = exchange(&mut stream, &request, &bytes).await?;
         self.stream = Some(stream);
         Ok(response)
@@ -173,69 +221,5 @@ pub async fn call(address: &str, tls: &ClusterTls, request: NodeRequest) -> io::
 }
 
 #[cfg(test)]
-mod tests {
-    use tokio::net::TcpListener;
-
-    use super::*;
-
-    async fn listen() -> TcpListener {
-        TcpListener::bind("127.0.0.1:0").await.unwrap()
-    }
-
-    /// Accepts a connection, whose opening takes so long.
-    async fn accept(listener: &TcpListener, opening: Duration) -> TcpStream {
-        let (mut stream, _) = listener.accept().await.unwrap();
-        receive(&mut stream).await;
-        sleep(opening).await;
-        wire::send(&mut stream, &NodeResponse::Hello { version: VERSION }, &[]).await.unwrap();
-        stream
-    }
-
-    async fn receive(stream: &mut TcpStream) -> Option<Bytes> {
-        Some(wire::receive::<NodeRequest>(stream).await.unwrap()?.1)
-    }
-
-    async fn respond(stream: &mut TcpStream, bytes: &[u8]) {
-        wire::send(stream, &NodeResponse::Done(true.into()), bytes).await.unwrap();
-    }
-
-    /// Returns a link whose first call has ended without a response, and the other end.
-    async fn cut_short(listener: &TcpListener, opening: Duration) -> (TcpLink, TcpStream) {
-        let mut link = Dialer::new(None).dial(None, &listener.local_addr().unwrap().to_string());
-        let asked = async {
-            let mut stream = accept(listener, opening).await;
-            receive(&mut stream).await;
-            stream
-        };
-        let stream = tokio::select! {
-            stream = asked => stream,
-            ended = link.call(NodeRequest::Call, Vec::new()) => panic!("{ended:?}"),
-        };
-        (link, stream)
-    }
-
-    #[tokio::test]
-    async fn a_call_that_has_spent_its_time_on_connecting_leaves_the_connection_to_the_next() {
-        let (mut link, mut stream) = cut_short(&listen().await, Duration::from_millis(500)).await;
-        respond(&mut stream, b"late").await;
-        let answer = async {
-            assert_eq!(receive(&mut stream).await.expect("the connection is kept"), "second");
-            respond(&mut stream, b"its own").await;
-        };
-        let (response, ()) = tokio::join!(link.call(NodeRequest::Call, b"second".into()), answer);
-        assert_eq!(response.unwrap().1, "its own");
-    }
-
-    #[tokio::test]
-    async fn a_new_connection_that_stays_silent_is_closed_and_does_not_fail_the_next_call() {
-        let listener = listen().await;
-        let (mut link, mut stream) = cut_short(&listener, Duration::ZERO).await;
-        assert_eq!(receive(&mut stream).await, None);
-        tokio::spawn(async move {
-            let mut stream = accept(&listener, Duration::ZERO).await;
-            receive(&mut stream).await;
-            respond(&mut stream, b"its own").await;
-        });
-        assert_eq!(link.call(NodeRequest::Call, Vec::new()).await.unwrap().1, "its own");
-    }
-}
+#[path = "tcp_tests.rs"]
+mod tests;

@@ -131,7 +131,7 @@ impl Relay {
             }
         }
         let _place = self.uplink.dials.acquire().await.map_err(io::Error::other)?;
-        let mut stream = self.dial_leader(&self.dialer.for_clients()).await?;
+        let mut stream = self.dial_leader(&self.dialer.without_reserve()).await?;
         match exchange(&mut stream, &NodeRequest::Client { address: client, port }, &[]).await?.0 {
             NodeResponse::Done(_) => Ok((stream, None)),
             other => Err(io::Error::other(format!("the leader refused the client: {}", other.into_error()))),

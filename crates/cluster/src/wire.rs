@@ -144,6 +144,14 @@ pub enum NodeRequest {
     },
 }
 
+impl NodeRequest {
+    /// Whether it is known to do no harm if it arrives twice.
+    pub(crate) fn is_idempotent(&self) -> bool {
+        use NodeRequest::{Append, Describe, Leaving, PreVote, TransferLeader, Vote};
+        matches!(self, Append { .. } | Vote(_) | PreVote(_) | TransferLeader { .. } | Describe | Leaving(_))
+    }
+}
+
 /// A node that stops. It keeps the connections of its clients until they have moved.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Departure {

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 
 import { poll, spread, startLoad, startMachines } from './cluster-setup.js';
 import { skipFirewall as skip } from './machines.js';
@@ -94,8 +93,8 @@ test('a handover needs no new connection between the nodes', { skip }, async () 
   // The pools are emptied 2 to 4 s after the rule, which a busy machine may miss.
   await poll('leadership is transferred', async () => {
     const leader = await machines.whole();
-    // Its server has started, and the others have filled their pools.
-    await sleep(1_000);
+    await poll('its server has started', async () => (await fetch(`http://${machines.address(leader)}/ready`)).ok);
+    await poll('the pools are filled', async () => machines.fewestConnections() >= 4);
     for (const node of machines.numbers) machines.drop(node, { inbound: 'tcp flags == syn' });
     return machines.transfer(1 + (leader % 3)).finally(() => machines.dropNothing());
   });

@@ -170,6 +170,12 @@ export class Machines {
     }
   }
 
+  /** The fewest connections that any node has opened to any other. */
+  fewestConnections() {
+    const count = (node, other) => String(ip(`netns exec j${ID}-${node} ss -Htn state established dst ${NET}.${other}:7001`)).split('\n').length - 1;
+    return Math.min(...this.numbers.flatMap((node) => this.numbers.filter((other) => other !== node).map((other) => count(node, other))));
+  }
+
   /** Undoes `drop`. */
   dropNothing() {
     for (const node of this.numbers) ip(`netns exec j${ID}-${node} nft flush ruleset`);

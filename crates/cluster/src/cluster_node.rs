@@ -157,7 +157,8 @@ impl ClusterNode {
     }
 
     /// Makes each leadership transfer wait for the receiver, so that a server can hand its clients
-    /// over first. Call it once, and close the receiver before [`ClusterNode::hand_over`].
+    /// over first. Call it once. [`ClusterNode::hand_over`] does not ask the receiver: drop it, and
+    /// drain the server, before that.
     pub fn transfer_requests(&self) -> mpsc::Receiver<TransferRequest> {
         self.node.transfers.subscribe(true)
     }

@@ -37,7 +37,7 @@ impl RaftNode {
         let members = self.server_metrics().membership_config;
         let others = members.membership().nodes().filter(|(id, _)| **id != self.id());
         let probes = others.map(|(id, member)| {
-            timeout(PROBE_WAIT, (self.ask)(Some(*id), &member.address, NodeRequest::Describe))
+            timeout(PROBE_WAIT, self.ask_member(*id, &member.address, NodeRequest::Describe))
         });
         let urls = join_all(probes).await.into_iter().filter_map(|answer| match answer {
             Ok(Ok(NodeResponse::Description(node))) => node.client_url,
@@ -52,7 +52,7 @@ impl RaftNode {
         if now.current_leader == Some(departure.node) {
             *self.ending_term.lock() = Some((now.vote.leader_id.term, Instant::now()));
         }
-        // Such a notice may arrive when this node leads, and its sender forwards clients again.
+        // A late notice of a handover must not move the clients that its sender now forwards.
         !departure.is_handover && self.departures.send(departure).is_ok()
     }
 
@@ -71,7 +71,7 @@ impl RaftNode {
         for peer in self.peers().iter().filter(|peer| peer.id != self.id()) {
             let request = NodeRequest::Leaving(departure.clone());
             // A task, which outlasts the wait.
-            let notice = tokio::spawn((self.ask)(Some(peer.id), &peer.address, request));
+            let notice = tokio::spawn(self.ask_member(peer.id, &peer.address, request));
             awaited.extend(self.hears(peer).then_some(notice));
         }
         drop(timeout(self.notice_wait(), join_all(awaited)).await);

@@ -31,7 +31,7 @@ impl RaftNode {
         !peer.leads && peer.contact_ms.is_some_and(|ms| ms < self.options.election_timeout.as_ms())
     }
 
-    /// Whether those that it [hears](RaftNode::hears) are a majority without it.
+    /// Whether the followers that answer its heartbeats are a majority without this node.
     pub(crate) fn followers_are_majority(&self) -> bool {
         let voters = self.voters();
         voters.iter().filter(|peer| self.hears(peer)).count() > voters.len() / 2
@@ -56,9 +56,9 @@ impl RaftNode {
         }
     }
 
-    /// Asks a node how it is.
+    /// Asks a member for its description, which names its problem if it has one.
     pub(crate) async fn description_of(&self, peer: &ClusterPeer) -> Result<Description, String> {
-        match (self.ask)(Some(peer.id), &peer.address, NodeRequest::Describe).await {
+        match self.ask_member(peer.id, &peer.address, NodeRequest::Describe).await {
             Ok(NodeResponse::Description(found)) => Ok(found),
             Ok(other) => Err(other.into_error().to_string()),
             Err(error) => Err(format!("it does not answer ({error})")),

@@ -32,9 +32,10 @@ const SNAPSHOT: Duration = Duration::from_secs(600);
 const UNUSED_STORE_ADVICE: &str = "start it with an empty directory, or begin a new cluster with that store \
     (without --join, and with new nodes only)";
 
-/// Asks a node, or whichever has the address.
-pub(crate) type AskAnyone =
-    Box<dyn Fn(Option<u64>, &str, NodeRequest) -> BoxFuture<'static, io::Result<NodeResponse>> + Send + Sync>;
+type PendingResponse = BoxFuture<'static, io::Result<NodeResponse>>;
+
+/// Sends one request, to a node that is chosen as in [`Dial::dial`].
+pub(crate) type AskAnyone = Box<dyn Fn(Option<u64>, &str, NodeRequest) -> PendingResponse + Send + Sync>;
 
 pub(crate) fn ask_anyone<D: Dial>(dial: &Arc<D>) -> AskAnyone {
     let dial = Arc::clone(dial);
@@ -178,6 +179,11 @@ impl RaftNode {
     /// Asks whichever node has the address, over a new connection.
     pub(crate) async fn ask(&self, address: &str, request: NodeRequest) -> io::Result<NodeResponse> {
         (self.ask)(None, address, request).await
+    }
+
+    /// Asks the member with this id, over a pooled connection if there is one.
+    pub(crate) fn ask_member(&self, id: u64, address: &str, request: NodeRequest) -> PendingResponse {
+        (self.ask)(Some(id), address, request)
     }
 
     async fn begin(&self) -> Result<(), String> {

@@ -47,8 +47,8 @@ pub(crate) trait Dial: Send + Sync + 'static {
     /// A way to one node.
     type Link: NodeLink;
 
-    /// Returns a way to a node, or to whichever has the address. It connects when it is used; in
-    /// the latter case always anew.
+    /// Returns a way to a node, or to whichever has the address. It connects when it is used.
+    /// Only a way to a named node takes its connection from the pool.
     fn dial(&self, node: Option<u64>, address: &str) -> Self::Link;
 }
 

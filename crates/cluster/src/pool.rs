@@ -18,8 +18,8 @@ use tokio::time::{sleep, timeout};
 use crate::node::RaftNode;
 use crate::tcp::{Dialer, Stream};
 
-/// A node that wins an election takes so many before the first is replaced: for its pre-vote, its
-/// vote, its entries and its heartbeats.
+/// A node that wins an election takes so many connections before the first is replaced: for its
+/// pre-vote, its vote, its entries and its heartbeats.
 const POOL_SIZE: usize = 4;
 
 /// How often the oldest connection is replaced. That shows whether the node can still be reached.
@@ -39,11 +39,12 @@ type Target = (u64, String);
 #[derive(Default)]
 pub(crate) struct ConnectionPools(Mutex<BTreeMap<Target, Weak<ConnectionPool>>>);
 
-/// Unused connections to one node. None is ever returned.
+/// Unused connections to one node. One that was taken is never put back.
 #[derive(Default)]
 pub(crate) struct ConnectionPool {
     /// The newest one first.
     idle: Mutex<VecDeque<Box<dyn Stream>>>,
+    /// Wakes the task that fills the pool.
     taken: Notify,
 }
 

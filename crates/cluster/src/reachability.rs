@@ -72,7 +72,7 @@ impl RaftNode {
 
     /// Whether a new connection to a node can be opened.
     async fn reaches(&self, peer: &ClusterPeer) -> bool {
-        let is_it = |answer| matches!(answer, NodeResponse::Description(found) if found.node == peer.id);
-        peer.id == self.id() || self.ask(&peer.address, NodeRequest::Describe).await.is_ok_and(is_it)
+        let is_peer = |answer| matches!(answer, NodeResponse::Description(found) if found.node == peer.id);
+        peer.id == self.id() || self.ask(&peer.address, NodeRequest::Describe).await.is_ok_and(is_peer)
     }
 }

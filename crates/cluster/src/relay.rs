@@ -84,6 +84,9 @@ impl Relay {
     }
 
     /// Notes that this node stops, so that no other one sends its clients here or makes it leader.
+    /// From now on it refuses leadership transfers, except for [`ClusterNode::hand_over`].
+    ///
+    /// [`ClusterNode::hand_over`]: crate::ClusterNode::hand_over
     pub fn begin_drain(&self) {
         self.node.begin_drain();
     }

@@ -47,7 +47,7 @@ pub(crate) struct TcpLink {
     dialer: Dialer,
     node: Option<u64>,
     address: String,
-    /// For the first call only: a link to an overloaded node would keep emptying it.
+    /// Serves the first call only: a link to an overloaded node would keep emptying the pool.
     pool: Weak<ConnectionPool>,
     /// The open connection, unless a call was cut short: its response could be taken for that of
     /// the next one.
@@ -68,6 +68,7 @@ impl Dialer {
         Self { tls, resolver: Arc::default(), pools: Arc::default(), uses_reserve: true }
     }
 
+    /// Returns a dialer that fails rather than take a file descriptor of the reserve.
     pub(crate) fn without_reserve(&self) -> Self {
         Self { uses_reserve: false, ..self.clone() }
     }

@@ -26,7 +26,7 @@ impl TransferRequest {
     /// Makes the other nodes keep their new clients for the next leader. Until then, they forward
     /// them to this one.
     pub fn hold_clients(&self) {
-        // A client that has no place in the queue after this call must see it.
+        // SeqCst: a client that reserves its place in the queue after this call must be refused.
         self.still_serves.store(false, Ordering::SeqCst);
     }
 

@@ -127,7 +127,7 @@ impl Supervisor {
                 () = self.stop.cancelled() => break,
             }
         }
-        // Before the wait: it must not be chosen to lead, nor take clients if it has been.
+        // Before the wait: this node must not be chosen to lead, nor take clients if it has been.
         relay.begin_drain();
         arriving.close();
         self.sockets.finish_handshakes().await;
@@ -179,7 +179,7 @@ impl Supervisor {
                     // Other nodes keep new clients until there is another leader.
                     let Some(request) = transfer else {
                         arriving.close();
-                        // Its handshakes end with those of the gateway, for which the drain waits.
+                        // The drain waits for the gateway's handshakes, and so for these too.
                         if let Some(console) = &self.sockets.console {
                             refuse_new_connections(&console.tcp);
                         }

@@ -250,7 +250,7 @@ impl RunningServer {
             };
             let gateway = async {
                 if self.domain.proxy.is_some() {
-                    // Its last requests are still on their way.
+                    // The proxy's last requests may still be on their way to this server.
                     tokio::time::sleep(2 * listener::HANDSHAKE_WAIT).await;
                 }
                 shutdown::drain(&self.gateway).await

@@ -70,6 +70,7 @@ async fn main() -> anyhow::Result<()> {
         }
     }
     node.hand_over().await;
+    node.guard_quorum().await;
     node.store().close().await.context("the store was not closed cleanly")
 }
 

@@ -183,6 +183,10 @@ async fn node(
     if store.ended().now_or_never().is_some() {
         bail!("the node has stopped: {}", node.failure().unwrap_or_default());
     }
+    tokio::select! {
+        () = node.guard_quorum() => {}
+        signal = signals.stop() => tracing::warn!(signal, "stopping without waiting for the other nodes"),
+    }
     node.close().await;
     Ok(ExitCode::SUCCESS)
 }

@@ -59,6 +59,7 @@ mod cluster_members;
 mod cluster_mistakes;
 mod cluster_nodes;
 mod cluster_port;
+mod cluster_quorum_guard;
 mod cluster_reads;
 mod cluster_recovery;
 mod cluster_roles;

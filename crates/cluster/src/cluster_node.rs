@@ -156,6 +156,13 @@ impl ClusterNode {
         }
     }
 
+    /// Before a planned stop, after [`ClusterNode::hand_over`]: waits up to 10 s while the majority
+    /// depends on this node because another one is still starting, or silent. It does not wait for
+    /// nodes that refuse connections or stop too.
+    pub async fn guard_quorum(&self) {
+        let _ = spawn_guard_quorum(&self.handle, Arc::clone(&self.node)).await;
+    }
+
     /// Makes each leadership transfer wait for the receiver, so that a server can hand its clients
     /// over first. Call it once. [`ClusterNode::hand_over`] does not ask the receiver: drop it, and
     /// drain the server, before that.
@@ -240,4 +247,8 @@ fn spawn_hand_over(runtime: &Runtime, node: Arc<RaftNode>) -> JoinHandle<()> {
             tracing::info!(reason, "leadership was not handed over");
         }
     })
+}
+
+fn spawn_guard_quorum(runtime: &Handle, node: Arc<RaftNode>) -> JoinHandle<()> {
+    runtime.spawn(async move { node.guard_quorum().await })
 }

@@ -26,6 +26,9 @@ pub struct Description {
     /// Why it must not lead or count for a quorum now.
     #[serde(default)]
     pub problem: Option<String>,
+    /// Whether it has no leader, is catching up or does not vote. Older versions do not say it.
+    #[serde(default)]
+    pub is_unready: bool,
     /// The id of the history of its cluster, if it has one.
     #[serde(default)]
     pub history: Option<u64>,
@@ -51,6 +54,7 @@ impl RaftNode {
             imported: Some(self.replica.imported()),
             has_disk_space: self.store().disk_space() == DiskSpace::Enough,
             problem: self.problem().map(str::to_owned),
+            is_unready: self.status().problem().is_some(),
         }
     }
 }

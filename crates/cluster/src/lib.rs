@@ -8,9 +8,9 @@
 //! on), `wire`, `follower_report`, `append_stream`, `network`, `handler`, `validation`,
 //! `snapshot_transfer` (between nodes), `node`, `lease`, `proposer`, `members`, `admission`,
 //! `removal`, `admin`, `transfer`, `maintenance`, `clock_skew`, `disk_space`, `free_space`,
-//! `write_stall`, `disk_stall`, `replication_stall`, `reachability`, `quorum_loss`, `drift`,
-//! `statistics`; `tcp`, `pool`, `resolver`, `server`, `relay`, `uplink`, `multiplex`, `departure`,
-//! `rpc`, `leader_channel`, `read_index`, `cluster_node` (sockets and threads).
+//! `write_stall`, `disk_stall`, `replication_stall`, `reachability`, `quorum_loss`, `quorum_guard`,
+//! `drift`, `statistics`; `tcp`, `pool`, `resolver`, `server`, `relay`, `uplink`, `multiplex`,
+//! `departure`, `rpc`, `leader_channel`, `read_index`, `cluster_node` (sockets and threads).
 
 mod admin;
 mod admin_request;
@@ -49,6 +49,7 @@ mod pipelined;
 mod pool;
 mod predecessor;
 mod proposer;
+mod quorum_guard;
 mod quorum_loss;
 mod raft_config;
 mod raft_types;

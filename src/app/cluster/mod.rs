@@ -227,8 +227,9 @@ impl ClusterServer {
         ended.unwrap_or_else(|error| Err(ClusterServerError::Stopped(error.to_string())))
     }
 
-    /// Stops the node: running requests are finished, and another node leads. Then it waits
-    /// up to 5 s until the data directory is unlocked, so that it can be started again.
+    /// Stops the node: running requests are finished, and another node leads. It keeps voting for
+    /// up to 10 s if the majority needs it. Then it waits up to 5 s until the data directory is
+    /// unlocked, so that it can be started again.
     ///
     /// # Errors
     /// If it had already failed.

@@ -24,7 +24,6 @@ pub(super) enum Serving {
 impl Serving {
     /// Completes when the clients have moved, or were disconnected.
     pub(super) async fn drain(self, node: &ClusterNode, options: GatewayOptions) {
-        node.relay().begin_drain();
         match self {
             Self::Follower(clients) => clients.drain(options).await,
             Self::Leader(mut server, tenure) => {

@@ -69,6 +69,8 @@ impl Supervisor {
         let mut state = BetweenRoles { arriving, transfers, reloads, former: None };
         let ended = self.serve(&mut state).await;
         let failed = self.node.store().ended().now_or_never().map(|()| self.stopped());
+        // Also after a failure: this node may go on voting, but must not be ready or lead.
+        self.node.relay().begin_drain();
         // Other nodes keep their clients until there is another leader. New ones are refused, so
         // that they and their balancers try the next node at once.
         drop((state.arriving, state.transfers, self.sockets));
@@ -86,6 +88,7 @@ impl Supervisor {
         if let Some(port) = self.read_port {
             port.close().await;
         }
+        self.node.guard_quorum().await;
         self.node.close().await;
         ended
     }

@@ -10,6 +10,7 @@ mod invalid_requests;
 mod lagging;
 mod leases;
 mod membership;
+mod quorum_guard;
 mod trouble;
 mod wire;
 mod world;

@@ -280,7 +280,7 @@ impl RateLimiter {
         now_ms.checked_add(policy.restored(state, now_ms).full_in_ms(now_ms))
     }
 
-    /// Restores a persisted bucket.
+    /// Restores a persisted bucket. It is full if its capacity or its rate has changed.
     pub fn restore(&self, policy: &str, client: RateLimitKey, state: &BucketState) {
         if let Some(policy) = self.policy(policy) {
             policy.restore(client, state, self.0.clock.now_ms());

@@ -81,6 +81,18 @@ fn what_has_changed_is_reported_once_and_goes_on_after_a_restart() {
 }
 
 #[test]
+fn a_bucket_of_a_policy_that_has_changed_is_restored_full() {
+    let (clock, client) = (Clock::manual(10_000), RateLimitKey::at(HERE));
+    let empty = BucketState { tokens: 0, last_refill: 10_000, capacity: 10, rate_num: 1, rate_den: 1 };
+    for (capacity, refill) in [(20, 1), (10, 2)] {
+        let limits = limits(&clock, &[("api", policy(LimitBy::Principal, capacity, refill))]);
+        limits.restore("api", client.clone(), &empty);
+        assert_eq!(limits.state("api", &client).unwrap().tokens, capacity);
+        assert!(matches!(limits.changed()[..], [(_, _, None)]), "its checkpoint is deleted");
+    }
+}
+
+#[test]
 fn clients_are_written_and_read() {
     let user = base::UserId::generate();
     for client in [

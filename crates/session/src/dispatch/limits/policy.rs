@@ -257,8 +257,12 @@ impl Policy {
         }
     }
 
+    /// A bucket of another capacity or rate begins anew: a crash must not undo a `reconfigure`.
     pub(super) fn restore(&self, client: RateLimitKey, state: &BucketState, now_ms: u64) {
-        self.shard(&client).lock().insert(client, ClientBucket::saved(self.restored(state, now_ms)));
+        let is_current =
+            self.written(BucketLevel { tokens: state.tokens, at_ms: state.last_refill }) == *state;
+        let bucket = if is_current { self.restored(state, now_ms) } else { self.full(now_ms) };
+        self.shard(&client).lock().insert(client, ClientBucket::saved(bucket));
     }
 
     pub(super) fn restored(&self, state: &BucketState, now_ms: u64) -> TokenBucket {

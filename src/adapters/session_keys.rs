@@ -7,7 +7,7 @@
 //! | `session:call:<session>:<request>` | the byte 1, the CRC-32C of the call, its answer; expires |
 //! | `session:data:<session>:<name>` | a value stored in the session, JSON |
 //! | `session:topic:<session>:<topic>` | a subscription: position and options, JSON |
-//! | `session:revoked:<session>` | a revocation, empty; expires when no token can be valid any more |
+//! | `session:revoked:<session>` | a revocation, empty; expires when no token can restore a state any more |
 //! | `session:uptime` | milliseconds, JSON; only while sessions are disconnected |
 //!
 //! Numbers are written with 20 digits, so that keys are in numeric order. `session:call` is for

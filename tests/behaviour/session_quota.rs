@@ -1,13 +1,14 @@
 //! The storage quota of sessions: nobody fills the store with them, and others go on.
 
-use helios::base::ByteSize;
+use helios::base::{ByteSize, Clock};
 use helios::client::{Client, ClientError, ClientOptions};
-use helios::session::SessionMetrics;
+use helios::session::{SessionMetrics, StateProvider};
 use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 
 use crate::accounts::{PASSWORD, admin, logged_in, peer_of, refused, server_with, text};
 use crate::restarts::Server;
+use crate::wait::until;
 
 const MIB: usize = 1 << 20;
 
@@ -92,6 +93,41 @@ async fn room_comes_back_when_a_value_shrinks_or_a_session_ends_or_logs_in() {
         let more = fill(server.ws_url(), None, 60_000).await.len();
         assert!((5..12).contains(&more), "{method}: {more}");
     }
+}
+
+/// Revokes a session, and returns why its token is refused six minutes and a restart later.
+async fn reason_after_a_while(has_state: bool, restarts_first: bool) -> String {
+    let (directory, clock) = (tempfile::tempdir().unwrap(), Clock::manual(1_800_000_000_000));
+    let start = || {
+        let cart = StateProvider::new("cart", |_| async { Ok(json!(["book"])) }, |_, _| async { Ok(()) });
+        let (path, clock) = (directory.path().to_owned(), clock.clone());
+        TestServer::start_with(
+            |config| config.store.data_dir = path,
+            move |builder| if has_state { builder.clock(clock).state(cart) } else { builder.clock(clock) },
+        )
+    };
+    let mut server = start();
+    let mut ann = MockStarling::connect(server.ws_url()).await;
+    if restarts_first {
+        drop(server);
+        server = start();
+        until("it is loaded", || server.starlings().filter(|_| true).len() == 1).await;
+    }
+    server.starlings().filter(|_| true)[0].revoke();
+    until("it is stored", || server.store().view().count(b"session:revoked:") == 1).await;
+    drop(server);
+    clock.advance_ms(6 * 60_000);
+    let server = start();
+    ann.cut();
+    ann.set_url(server.ws_url());
+    ann.resume().await.reason.unwrap()
+}
+
+#[tokio::test]
+async fn a_revocation_takes_room_for_long_only_if_its_tokens_could_restore_a_state() {
+    assert_eq!(reason_after_a_while(false, false).await, "session_ended");
+    assert_eq!(reason_after_a_while(true, false).await, "revoked");
+    assert_eq!(reason_after_a_while(true, true).await, "revoked");
 }
 
 #[tokio::test]

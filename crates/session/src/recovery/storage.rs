@@ -35,7 +35,7 @@ pub trait SessionStorage: Send + Sync + Debug + 'static {
     fn contents(&self, id: StarlingId) -> StoredContents;
     /// The highest number of a stored message of the session; 0 if there is none.
     fn last_message(&self, id: StarlingId) -> u64;
-    /// Whether the session was revoked, as long as any of its tokens could still be valid.
+    /// Whether the session was revoked, until the time in its [`SessionChange::Ended`].
     fn is_revoked(&self, id: StarlingId) -> bool;
     /// The uptime that was written last, in milliseconds.
     fn uptime_ms(&self) -> Option<u64>;

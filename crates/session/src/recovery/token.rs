@@ -27,7 +27,14 @@ pub(crate) async fn issue(
         ("connection".to_owned(), json!({ "connected": true, "lastConnected": null })),
         ("info".to_owned(), info),
     ]);
-    states.extend(providers::save(shared, &starling).await?);
+    let saved = providers::save(shared, &starling).await?;
+    if !saved.is_empty() {
+        session.mark_tokens_stateful();
+    }
+    // After the mark: a revocation that has missed it is short.
+    if !session.is_revoked() {
+        states.extend(saved);
+    }
     let mut claims = match &shared.hooks.token_claims {
         Some(hook) => crate::hooks::catch_panic("tokenClaims", || hook(&starling)).unwrap_or_default(),
         None => Map::new(),

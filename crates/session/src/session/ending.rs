@@ -8,6 +8,10 @@ use crate::dispatch::Peer;
 use crate::recovery::{JournalEntry, LastEvent, SessionChange, SessionEndReason, SessionEvent};
 use protocol::CloseCode;
 
+/// For how long a revocation is stored if the tokens have no state of the application. They are of
+/// no use without their session, so it only gives their client the reason.
+const STATELESS_REVOCATION_MS: u64 = 5 * 60_000;
+
 impl Session {
     /// Revokes the tokens and ends the session with its connection, or now if it has none.
     pub(super) fn revoke_and_close(&self, code: CloseCode, reason: &'static str) {
@@ -42,10 +46,19 @@ impl Session {
         }
     }
 
+    /// Makes a revocation last as long as the tokens: a new session could restore their states.
+    pub(crate) fn mark_tokens_stateful(&self) {
+        self.tokens.mark_stateful();
+    }
+
     /// The record of the end of the session, with the revocation of its tokens.
     pub(crate) fn end_entry(&self) -> JournalEntry {
-        let until_ms = self.shared.clock.now_ms() + self.shared.tokens.lifetime_ms();
-        let revoked_until_ms = self.is_revoked().then_some(until_ms);
+        let lifetime_ms = if self.tokens.is_stateful() {
+            self.shared.tokens.lifetime_ms()
+        } else {
+            STATELESS_REVOCATION_MS
+        };
+        let revoked_until_ms = self.is_revoked().then_some(self.shared.clock.now_ms() + lifetime_ms);
         self.journal_entry(SessionChange::Ended { revoked_until_ms })
     }
 

@@ -41,6 +41,8 @@ impl Session {
         let (dialect, principal) = (record.dialect(), record.principal.clone());
         let session = Self::with_id(id, shared, dialect, principal, record.created_at, record.key_epoch);
         session.tokens.issue();
+        // The record does not say what its tokens have.
+        session.mark_tokens_stateful();
         let SessionRecord { used, clients, lost, disconnected, .. } = record;
         let resume = ResumeState { used, clients, lost, disconnected, ..ResumeState::default() };
         let mut state = session.state.lock();

@@ -172,10 +172,11 @@ pub(super) struct TokenState(AtomicU8);
 const ISSUED: u8 = 1;
 const REVOKED: u8 = 2;
 const CLOSED: u8 = 4;
+const STATEFUL: u8 = 8;
 
 impl TokenState {
     pub(super) fn get(&self) -> ResumeTokens {
-        match self.0.load(Ordering::SeqCst) {
+        match self.0.load(Ordering::SeqCst) & !STATEFUL {
             0 => ResumeTokens::None,
             ISSUED => ResumeTokens::Issued,
             bits => ResumeTokens::Revoked { issued: bits & ISSUED != 0 },
@@ -185,6 +186,15 @@ impl TokenState {
     /// Notes that a token is issued. Returns whether it is the first one.
     pub(super) fn issue(&self) -> bool {
         self.0.fetch_or(ISSUED, Ordering::SeqCst) & ISSUED == 0
+    }
+
+    /// Notes that a token may have states of the application, which outlive the session.
+    pub(super) fn mark_stateful(&self) {
+        self.0.fetch_or(STATEFUL, Ordering::SeqCst);
+    }
+
+    pub(super) fn is_stateful(&self) -> bool {
+        self.0.load(Ordering::SeqCst) & STATEFUL != 0
     }
 
     /// Revokes all tokens. Returns whether they were not revoked yet.

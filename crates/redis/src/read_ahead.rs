@@ -4,6 +4,7 @@
 use std::future::{pending, poll_fn};
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 use std::{io, mem};
 
 use bytes::BytesMut;
@@ -13,6 +14,9 @@ use super::connection::{AUTHENTICATED_LIMITS, GRACE, IDLE_BYTES, RedisConnection
 
 /// The least room for one read.
 const READ_BYTES: usize = 16 * 1024;
+
+/// A client is in a deadlock if it reads nothing for so long while no more of its pipeline fits.
+const DEADLOCK: Duration = Duration::from_secs(30);
 
 impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
     /// Sends the responses. A client that neither reads nor sends is disconnected after its
@@ -54,13 +58,26 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
                     return sent.map(|()| true);
                 }
                 () = cut => return Ok(false),
-                () = tokio::time::sleep(limit.unwrap_or_default()), if limit.is_some() => {}
+                () = tokio::time::sleep(limit.unwrap_or(DEADLOCK)) => {}
             }
             if (self.buffer.len(), rest.len()) == before {
-                self.refused("idle");
-                return Err(io::ErrorKind::TimedOut.into());
+                self.check_stalled_client(limit.is_some())?;
             }
         }
+    }
+
+    /// Fails if a client that has neither read nor sent for a while is to be disconnected.
+    fn check_stalled_client(&self, has_timeout: bool) -> io::Result<()> {
+        if self.buffer.len() >= AUTHENTICATED_LIMITS.bytes {
+            let address = self.session.address;
+            tracing::warn!(%address, "a Redis client is disconnected: its pipeline is over 64 MiB, and it does not read");
+            self.refused("pipeline");
+        } else if has_timeout {
+            self.refused("idle");
+        } else {
+            return Ok(());
+        }
+        Err(io::ErrorKind::TimedOut.into())
     }
 }
 
@@ -111,12 +128,35 @@ fn poll_write_all(
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
+    use std::sync::Arc;
 
+    use store::testing::MemoryDisk;
+    use store::{Keyspace, Store, StoreDeps, StoreOptions};
     use tokio::io::duplex;
     use tokio::time::timeout;
 
     use super::*;
+    use crate::AtlasOptions;
+    use crate::port::PortState;
+
+    /// Whether a client that has sent so many bytes and reads nothing is disconnected by default.
+    async fn is_disconnected(sent: usize) -> bool {
+        let deps = StoreDeps { disk: Arc::new(MemoryDisk::new(1)), ..StoreDeps::default() };
+        let store = Store::open(&StoreOptions::default(), deps).unwrap();
+        let (options, channels) = (AtlasOptions::default(), Default::default());
+        let port = PortState::new(store, options, None, Keyspace::Everything, None, channels, (None, None));
+        let ((stream, _client), address) = (duplex(10), ([127, 0, 0, 1], 1).into());
+        let mut connection = RedisConnection::new(stream, port, 1, (address, None), Default::default());
+        connection.buffer = BytesMut::zeroed(sent);
+        connection.batch.answers.bytes.extend([0; 11]);
+        timeout(10 * DEADLOCK, connection.send()).await.is_ok_and(|sent| sent.is_err())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_pipeline_that_is_too_long_ends_its_connection_and_a_slow_reader_does_not() {
+        assert!(is_disconnected(AUTHENTICATED_LIMITS.bytes).await);
+        assert!(!is_disconnected(AUTHENTICATED_LIMITS.bytes - 1).await);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn it_reads_no_more_than_there_is_room_for() {

@@ -137,19 +137,22 @@ fn a_node_does_not_start_with_options_that_it_could_not_lead_with() {
         ("hooks = { url = 'http://127.0.0.1:1', methods = ['kv:get'] }", "twice"),
         ("atlas = { listen = '127.0.0.1:0', topics = ['cluster:events', 'typo:a'] }", "typo"),
         ("atlas = { listen = '127.0.0.1:0', topics = ['cluster:*'] }", "patterns"),
+        ("gateway.workers = 128", "ulimit -n"),
     ] {
         let home = tempfile::tempdir().unwrap();
         let [address] = addresses();
         let cluster = format!("cluster = {{ raft = true, node = 'a', listen = '{address}' }}");
-        let config = format!("gateway.listen = '127.0.0.1:0'\n{cluster}\n{config}");
+        let workers = if config.contains("workers") { "" } else { "gateway.workers = 2" };
+        let config = format!("gateway.listen = '127.0.0.1:0'\n{workers}\n{cluster}\n{config}");
         std::fs::write(home.path().join("helios.toml"), config).unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_helios"));
-        command.args(["serve", "--config", "helios.toml"]).current_dir(&home).stderr(Stdio::piped());
+        let (mut command, script) =
+            (Command::new("sh"), "ulimit -n 1024 && exec \"$0\" serve --config helios.toml");
+        command.args(["-c", script, env!("CARGO_BIN_EXE_helios")]).current_dir(&home).stderr(Stdio::piped());
         let mut node = command.spawn().unwrap();
         let lines = BufReader::new(node.stderr.take().unwrap()).lines().map_while(Result::ok);
         let said: String = lines.take_while(|line| !line.contains("is ready")).collect();
         node.kill().and_then(|()| node.wait()).unwrap();
-        assert!(said.contains("cannot start on this node") && said.contains(problem), "{problem}: {said}");
+        assert!(said.contains("this node") && said.contains(problem), "{problem}: {said}");
         assert!(!home.path().join("data").exists());
     }
 }

@@ -11,6 +11,9 @@ const RESERVED: u64 = 256;
 #[cfg(unix)]
 const UNLIMITED: u64 = 10_240;
 
+/// The descriptors of a worker thread: four for its runtime, and a listening socket.
+const PER_THREAD: usize = 5;
+
 /// The sum of all [`DescriptorReserve`]s.
 static FOR_THREADS: AtomicU64 = AtomicU64::new(0);
 
@@ -20,9 +23,14 @@ static FOR_THREADS: AtomicU64 = AtomicU64::new(0);
 pub struct DescriptorReserve(u64);
 
 impl DescriptorReserve {
-    /// Reserves those of so many threads: four for the runtime of each, and a listening socket.
+    /// Whether so many worker threads would leave any descriptors to clients.
+    pub fn is_possible_for(threads: usize) -> bool {
+        threads.saturating_mul(PER_THREAD) < client_descriptors()
+    }
+
+    /// Reserves those of so many worker threads.
     pub fn for_threads(count: usize) -> Self {
-        let descriptors = 5 * count as u64;
+        let descriptors = (PER_THREAD * count) as u64;
         FOR_THREADS.fetch_add(descriptors, Ordering::Relaxed);
         Self(descriptors)
     }

@@ -11,6 +11,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::MakeBuilder;
 use crate::app::RunningServer;
 use crate::app::start::{self, ClusterPlace, StartError};
+use crate::config::Config;
 use crate::gateway::ThreadRuntime;
 use hub::TopicMetrics;
 use jobs::JobMetrics;
@@ -132,6 +133,13 @@ impl Preparation {
         // If the server has ended, there is nothing to wait for.
         let _ = prepared.await;
     }
+}
+
+/// The number of worker threads that a node starts when it leads.
+pub(super) fn worker_threads(Config { gateway, atlas, console, .. }: &Config) -> usize {
+    // One pool for its own clients, and one for those of other nodes.
+    let pools = 2 + usize::from(console.address().is_some());
+    pools * gateway.worker_threads() + atlas.address().map_or(0, |_| atlas.worker_threads())
 }
 
 async fn work(

@@ -40,7 +40,7 @@ use super::start::{ServerSockets, StartError};
 use crate::adapters::run_topic_standby;
 use crate::config::Config;
 use crate::gateway::{MetricsPort, StartingServer};
-use listener::{ListenError, ListeningSocket};
+use listener::{DescriptorReserve, ListenError, ListeningSocket};
 use store::{Store, StoreDeps};
 
 /// How long a stop waits for the threads that still use the data directory.
@@ -260,6 +260,11 @@ fn check_options(config: &Config) -> Result<(), ClusterServerError> {
     if config.cluster.read_address().is_some() && !config.universes.enabled {
         let text = "the read port serves universes, but universes.enabled is false";
         return Err(ClusterServerError::Option { key: "cluster.read_listen", text });
+    }
+    if !DescriptorReserve::is_possible_for(leading::worker_threads(config)) {
+        let text = "as the leader, this node would have too few file descriptors for its worker threads: \
+                    raise ulimit -n, or lower this option or atlas.workers";
+        return Err(ClusterServerError::Option { key: "gateway.workers", text });
     }
     Ok(())
 }

@@ -16,7 +16,7 @@ use tracing::{info, warn};
 use super::arriving::Arriving;
 use super::client_ports::{ClientPortListener, Clients};
 use super::connection_limit::ConnectionLimit;
-use super::leading::{HandoverCause, LOOK, Leading, Preparation};
+use super::leading::{HandoverCause, LOOK, Leading, Preparation, worker_threads};
 use super::node_config::NodeConfig;
 use super::read_port::ReadPort;
 use super::serving::{Serving, end_of, step_down};
@@ -109,7 +109,8 @@ impl Supervisor {
     async fn follow(&self, state: &mut BetweenRoles) -> Result<Next, ClusterServerError> {
         let BetweenRoles { arriving, transfers, reloads, .. } = state;
         let (relay, store) = (self.node.relay(), self.node.store());
-        let _reserve = DescriptorReserve::for_threads(self.threads_of_leader());
+        // In a handover, this node keeps its clients while those threads start.
+        let _reserve = DescriptorReserve::for_threads(worker_threads(&self.config.own()));
         let (clients, open) = self.forward_clients(arriving)?;
         let mut link = pin!(relay.keep_link(|| self.config.own().connections.memory_limit()));
         loop {
@@ -138,15 +139,6 @@ impl Supervisor {
         // Without free descriptors, the ports close a moment later.
         self.client_ports().into_iter().flatten().for_each(|port| port.shut_down(clients.clone()));
         Ok(Next::Stop(Serving::Follower(clients)))
-    }
-
-    /// The worker threads that this node starts when it leads. In a handover it keeps its clients
-    /// meanwhile.
-    fn threads_of_leader(&self) -> usize {
-        let (config, ServerSockets { atlas, console, .. }) = (self.config.own(), &self.sockets);
-        // One pool for its own clients, and one for those of other nodes.
-        let pools = 2 + usize::from(console.is_some());
-        pools * config.gateway.worker_threads() + atlas.as_ref().map_or(0, |_| config.atlas.worker_threads())
     }
 
     /// Serves all clients until another node leads.

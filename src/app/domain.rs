@@ -55,6 +55,10 @@ impl ServerDomain {
         {
             tracing::error!(%error, "cannot delete the stored sessions");
         }
+        // A node was checked at its start: a file that has gone since must not end each leader.
+        if !config.cluster.raft {
+            RemoteTopics::check(&config.topics)?;
+        }
         let remote_topics = RemoteTopics::connect(&config.topics, &storage.metrics).await?;
         let (hub, topic_replicator) = open_hub(config, storage, &remote_topics).await?;
         let topics = TopicDeps::new(&hub);

@@ -5,6 +5,8 @@ use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 
+use crate::backups::run;
+use crate::cluster_clients::start;
 use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, addresses, wait_for};
 use crate::cluster_recovery::call;
 use crate::http::agent;
@@ -155,6 +157,19 @@ fn a_node_does_not_start_with_options_that_it_could_not_lead_with() {
         assert!(said.contains("this node") && said.contains(problem), "{problem}: {said}");
         assert!(!home.path().join("data").exists());
     }
+}
+
+#[test]
+fn a_new_leader_serves_although_the_authority_for_nats_is_gone() {
+    let certs = tempfile::tempdir().unwrap();
+    assert!(run(&["cluster", "certs", "--nodes", "nats", "--out", certs.path().to_str().unwrap()], "").0);
+    let nats =
+        "topics.namespaces.chat = {}\n[topics.nats]\nexport = ['chat']\nservers = ['tls://127.0.0.1:1']";
+    let (cluster, _) = start(&format!("{nats}\nca = {:?}", certs.path().join("ca.pem")));
+    let next = (cluster.leader() + 1) % 3;
+    drop(certs);
+    wait_for("it leads", || cluster.admin(next, &["transfer", &cluster.members[next].name]));
+    wait_for("it serves", || cluster.log(next).contains("serves all clients").then_some(()));
 }
 
 #[test]

@@ -60,7 +60,7 @@ impl NatsConnection {
         let origin = format!("{:016x}", Random::from_system().next_u64());
         let events = ConnectionEvents::new(options, Arc::clone(&metrics));
         let denials = Arc::clone(&events.denials);
-        let client = credentials(options)?
+        let client = credentials(options)
             .name(format!("helios-{origin}"))
             .no_echo()
             .retry_on_initial_connect()
@@ -178,10 +178,15 @@ impl NatsConnection {
 /// If an address is invalid, or the file of the certificate authority has no certificate.
 pub fn check_options(options: &NatsOptions) -> Result<(), NatsError> {
     drop(options.servers.to_server_addrs().map_err(ConnectError::from)?);
-    credentials(options).map(drop)
+    if !options.ca.as_os_str().is_empty() {
+        CertificateDer::from_pem_file(&options.ca)
+            .map_err(|error| NatsError::Authority(options.ca.clone(), error))?;
+    }
+    Ok(())
 }
 
-pub(crate) fn credentials(options: &NatsOptions) -> Result<ConnectOptions, NatsError> {
+/// The file of the certificate authority is read by each attempt to connect.
+pub(crate) fn credentials(options: &NatsOptions) -> ConnectOptions {
     let NatsOptions { user, password, ca, .. } = options;
     let connect = match (user.is_empty(), password.is_empty()) {
         (true, true) => ConnectOptions::new(),
@@ -189,8 +194,8 @@ pub(crate) fn credentials(options: &NatsOptions) -> Result<ConnectOptions, NatsE
         (false, _) => ConnectOptions::with_user_and_password(user.clone(), password.reveal().to_owned()),
     };
     if ca.as_os_str().is_empty() {
-        return Ok(connect);
+        connect
+    } else {
+        connect.add_root_certificates(ca.clone()).require_tls(true)
     }
-    CertificateDer::from_pem_file(ca).map_err(|error| NatsError::Authority(ca.clone(), error))?;
-    Ok(connect.add_root_certificates(ca.clone()).require_tls(true))
 }

@@ -104,10 +104,7 @@ impl Drop for ConnectionEvents {
 /// Connects once to log why that fails. A client that retries reports only "IO error", whether the
 /// port is closed or the certificate is wrong.
 async fn log_cause(options: NatsOptions) {
-    let attempt = async {
-        Ok::<_, Box<dyn std::error::Error>>(credentials(&options)?.connect(&options.servers).await?)
-    };
-    if let Err(error) = attempt.await {
+    if let Err(error) = credentials(&options).connect(&options.servers).await {
         tracing::warn!(%error, "a connection to NATS has failed");
     }
 }

@@ -229,7 +229,8 @@ impl Supervisor {
                 Err(_) if tenure.is_over() => return Ok(None),
                 Err(error) if attempt == STARTS_MAX => return Err(error.into()),
                 Err(error) => {
-                    warn!(%error, attempt, "the server did not start on the leader: it is tried again");
+                    let error = telemetry::with_causes(&error);
+                    warn!(error, attempt, "the server did not start on the leader: it is tried again");
                     tokio::time::sleep(10 * LOOK).await;
                     attempt += 1;
                 }

@@ -12,7 +12,8 @@ use tokio_util::sync::CancellationToken;
 use toml::Value;
 
 use super::raft_args::RaftArgs;
-use super::serve::{SIGNALS, load};
+use super::serve::load;
+use super::server_signals;
 use crate::app::{Signaled, Signals, StorePort, reload_telemetry, run_backup_turns};
 use crate::config::{Config, ConfigFlag, ConfigSources, environment_variables};
 use crate::gateway::{MetricsPort, StartingServer};
@@ -84,12 +85,7 @@ pub(super) fn run(args: AtlasArgs) -> anyhow::Result<ExitCode> {
     let _telemetry = telemetry::init(&config.telemetry)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async move {
-        // Before the address is announced, so that a signal right after the announcement is not
-        // missed.
-        let mut signals = Signals::new().context(SIGNALS)?;
-        if sources.file.is_some() {
-            signals = signals.with_reload().context(SIGNALS)?;
-        }
+        let mut signals = server_signals::listen(&sources)?;
         let Some(socket) = config.atlas.bind()? else {
             bail!("atlas.listen is empty: set an address to listen on");
         };
@@ -183,10 +179,7 @@ async fn node(
     if store.ended().now_or_never().is_some() {
         bail!("the node has stopped: {}", node.failure().unwrap_or_default());
     }
-    tokio::select! {
-        () = node.guard_quorum() => {}
-        signal = signals.stop() => tracing::warn!(signal, "stopping without waiting for the other nodes"),
-    }
+    node.guard_quorum().await;
     node.close().await;
     Ok(ExitCode::SUCCESS)
 }

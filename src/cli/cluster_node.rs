@@ -2,10 +2,8 @@
 
 use std::process::ExitCode;
 
-use anyhow::Context;
-
-use super::serve::{SIGNALS, redis_scheme};
-use super::service_manager;
+use super::serve::redis_scheme;
+use super::{server_signals, service_manager};
 use crate::app::{ClusterServer, Helios, Signaled, Signals};
 use crate::config::{Config, ConfigSources, FileWatcher};
 use crate::telemetry;
@@ -20,10 +18,7 @@ pub(super) fn run(sources: ConfigSources, watch: bool) -> anyhow::Result<ExitCod
     let threads = config.gateway.worker_threads();
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(threads).enable_all().build()?;
     runtime.block_on(async move {
-        let mut signals = Signals::new().context(SIGNALS)?;
-        if sources.file.is_some() {
-            signals = signals.with_reload().context(SIGNALS)?;
-        }
+        let signals = server_signals::listen(&sources)?;
         let server =
             ClusterServer::start(config.clone(), move || Helios::builder().sources(sources.clone())).await?;
         announce(&server, &config);

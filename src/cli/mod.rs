@@ -54,6 +54,7 @@ mod raft_args;
 mod research;
 mod serve;
 mod server;
+mod server_signals;
 mod service_manager;
 mod sessions;
 mod status;

@@ -9,17 +9,14 @@ use clap::Args;
 use toml::Value;
 
 use super::raft_args::RaftArgs;
-use super::service_manager;
-use crate::app::{Helios, RunningServer, Signals, serve_until_stopped};
+use super::{server_signals, service_manager};
+use crate::app::{Helios, RunningServer, serve_until_stopped};
 use crate::config::{Config, ConfigFlag, ConfigSources, FileWatcher, environment_variables};
 use crate::gateway::GatewayOptions;
 use crate::gateway::ThreadRuntime;
 use crate::telemetry;
 use accounts::Accounts;
 use base::SAME_ORIGIN;
-
-/// What fails if the process cannot listen for signals.
-pub(super) const SIGNALS: &str = "cannot listen for signals";
 
 /// Starts the server.
 #[derive(Args, Debug, Clone, Default)]
@@ -162,12 +159,7 @@ pub(super) fn serve(
     let config = sources.clone().load()?;
     let _telemetry = telemetry::init(&config.telemetry)?;
     ThreadRuntime::block_on(async move {
-        // Before the address is announced, so that a signal right after the announcement is not
-        // missed.
-        let mut signals = Signals::new().context(SIGNALS)?;
-        if sources.file.is_some() {
-            signals = signals.with_reload().context(SIGNALS)?;
-        }
+        let mut signals = server_signals::listen(&sources)?;
         let builder = Helios::builder().config(config).sources(sources);
         let server = builder.start().await.context("cannot start the server")?;
         announce(&server);

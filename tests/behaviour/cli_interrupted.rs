@@ -14,7 +14,7 @@ use crate::cli::helios;
 use crate::jobs::ask;
 use crate::outside::Killed;
 use crate::signals::send_signal;
-use crate::wait::until;
+use crate::wait::{found, until};
 
 /// Runs a command that can write no file longer than so many blocks of 512 bytes, and must fail.
 fn fails_for_room(blocks: u32, arguments: &[&str]) {
@@ -215,5 +215,25 @@ fn a_failed_encrypted_backup_or_restore_does_not_create_its_data_directory() {
         let arguments = ["backup", command, "--data-dir", data.to_str().unwrap(), backup.to_str().unwrap()];
         assert!(!run(&arguments, BACKUP_KEY).0);
         assert_eq!(names_in(home.path()), [""; 0], "{command}");
+    }
+}
+
+#[tokio::test]
+async fn a_second_signal_ends_a_server_that_is_stuck_in_its_start() {
+    for program in ["atlas", "serve"] {
+        let home = tempfile::tempdir().unwrap();
+        let pipe = home.path().join("pipe.pem");
+        assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+        let mut command = helios(&[program]);
+        command.envs(["GATEWAY", "ATLAS"].map(|port| (format!("HELIOS__{port}__LISTEN"), "127.0.0.1:0")));
+        command.envs(["CERT", "KEY"].map(|file| (format!("HELIOS__ATLAS__TLS__{file}"), &pipe)));
+        let mut server = Killed(command.current_dir(&home).spawn().unwrap());
+        // It is open when the server has begun to read it.
+        let _writer = fs::OpenOptions::new().write(true).open(&pipe).unwrap();
+        let status = found("it has ended", async || {
+            send_signal(&server.0, "-TERM");
+            server.0.try_wait().unwrap()
+        });
+        assert_eq!(status.await.code(), Some(1), "{program}");
     }
 }

@@ -11,7 +11,7 @@ use super::{AGAIN, RECONNECT_AFTER, SocketWorker, after, call, may_repeat};
 use crate::api::{self, JobShape, JobsExtendParams, JobsRestParams};
 use crate::app::Signals;
 use crate::cli::error_chain::with_causes;
-use crate::cli::serve::SIGNALS;
+use crate::cli::server_signals::SIGNALS;
 use crate::cli::typed::{TypedCalls, read};
 use client::{Client, ClientError, Received};
 

@@ -1,0 +1,45 @@
+//! The signals of a server process. A second SIGTERM or SIGINT ends it, whatever it waits for.
+
+use std::thread;
+use std::time::Duration;
+
+use anyhow::Context;
+use signal_hook::consts::{SIGINT, SIGTERM};
+
+use crate::app::Signals;
+use crate::config::ConfigSources;
+
+/// What fails if the process cannot listen for signals.
+pub(super) const SIGNALS: &str = "cannot listen for signals";
+
+/// Signals this close count as one: `timeout` sends its own to the process and to its group.
+const REPETITION: Duration = Duration::from_millis(100);
+
+/// The time that the main thread has to end the process in order.
+const GRACE: Duration = Duration::from_millis(500);
+
+/// Listens for the signals. Call it before the start, so that none is missed.
+pub(super) fn listen(sources: &ConfigSources) -> anyhow::Result<Signals> {
+    let mut signals = Signals::new().context(SIGNALS)?;
+    if sources.file.is_some() {
+        signals = signals.with_reload().context(SIGNALS)?;
+    }
+    let stops = signal_hook::iterator::Signals::new([SIGTERM, SIGINT]).context(SIGNALS)?;
+    thread::Builder::new().name("helios-signals".into()).spawn(|| exit_at_second(stops)).context(SIGNALS)?;
+    Ok(signals)
+}
+
+/// The main thread reads no signals while it loads the store or waits for a disk. For the store,
+/// an exit is no worse than a crash.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "it has a thread of its own, and the main thread may be blocked"
+)]
+fn exit_at_second(mut stops: signal_hook::iterator::Signals) {
+    stops.forever().next();
+    thread::sleep(REPETITION);
+    stops.pending().for_each(drop);
+    stops.forever().next();
+    thread::sleep(GRACE);
+    std::process::exit(1);
+}

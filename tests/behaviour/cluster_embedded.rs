@@ -1,6 +1,8 @@
 //! A program of its own that runs the whole server on the nodes of a cluster.
 
 use std::collections::HashMap;
+use std::fs::OpenOptions;
+use std::process::Command;
 use std::sync::Arc;
 
 use helios::app::{ClusterServer, Helios, HeliosBuilder};
@@ -16,6 +18,7 @@ use tempfile::TempDir;
 
 use crate::accounts::text;
 use crate::accounts_sockets::closed;
+use crate::backups::run;
 use crate::cluster_nodes::addresses;
 use crate::http::agent;
 use crate::wait::{found, until};
@@ -36,6 +39,7 @@ async fn start_node(home: &TempDir, peers: &[String], index: usize, servers: &Ar
     let (name, address) = peers[index].split_once(':').unwrap();
     let mut config = Config::default();
     config.gateway.listen.set_port(0);
+    config.gateway.drain_timeout = DurationOption::secs(1);
     config.store.data_dir = home.path().join(name);
     config.auth.anonymous.push("*".into());
     config.topics.namespaces.insert("game".into(), NamespaceOptions::open());
@@ -55,11 +59,16 @@ fn game(witness: Option<Arc<()>>) -> HeliosBuilder {
         SessionEvent::Closed { .. } | SessionEvent::Unloaded => drop(roster.lock().remove(&starling.id())),
         _ => {}
     };
-    Helios::builder().on_session(keep_roster).method("game:start", move |ctx: Context, team: String| {
-        let _held = &witness;
-        let in_team = |starling: &Starling| starling.get::<String>("team").as_ref() == Some(&team);
-        std::future::ready(ctx.broadcast("game:begins", &team, in_team).map_err(MethodError::from))
-    })
+    let block =
+        |_: Context, path: String| std::future::ready(Ok::<_, MethodError>(std::fs::read(path).is_ok()));
+    Helios::builder().on_session(keep_roster).method("game:load", block).method(
+        "game:start",
+        move |ctx: Context, team: String| {
+            let _held = &witness;
+            let in_team = |starling: &Starling| starling.get::<String>("team").as_ref() == Some(&team);
+            std::future::ready(ctx.broadcast("game:begins", &team, in_team).map_err(MethodError::from))
+        },
+    )
 }
 
 async fn player(node: &ClusterServer, team: &str) -> MockStarling {
@@ -144,6 +153,24 @@ async fn a_leader_that_loses_its_majority_frees_its_server() {
     drop(client.peer().send_request("kv:increment", Some(&increment)).await);
     drop(client.peer().notify("game:move", &json!(1)).await);
     until("no server is left", || Arc::strong_count(&servers) == 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_whose_former_server_is_blocked_by_a_handler_hands_over() {
+    let home = tempfile::tempdir().unwrap();
+    let nodes = start_nodes(&home, &Arc::default()).await;
+    let (_, leader) = busy_client(&nodes).await;
+    let (other, pipe) = (&nodes[(leader + 1) % 3], home.path().join("pipe"));
+    let mut client = player(other, "red").await;
+    assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    client.peer().send_request("game:load", Some(&json!(pipe))).await.unwrap();
+    let _writer = OpenOptions::new().write(true).open(&pipe).unwrap();
+    // The third transfer meets the node while it waits for its former server.
+    for next in [(leader + 1) % 3, leader, (leader + 2) % 3, leader] {
+        let (address, name) = (other.node_address().to_string(), format!("node-{}", next + 1));
+        until("it leads", || run(&["cluster", "transfer", &name, "--address", &address], "").0).await;
+    }
+    player(other, "blue").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -164,8 +164,8 @@ impl ClusterNode {
     }
 
     /// Makes each leadership transfer wait for the receiver, so that a server can hand its clients
-    /// over first. Call it once. [`ClusterNode::hand_over`] does not ask the receiver: drop it, and
-    /// drain the server, before that.
+    /// over first. Call it once. [`ClusterNode::hand_over`] does not ask the receiver: drain the
+    /// server before it. It waits for other transfers, so drop the receiver or go on reading it.
     pub fn transfer_requests(&self) -> mpsc::Receiver<TransferRequest> {
         self.node.transfers.subscribe(true)
     }

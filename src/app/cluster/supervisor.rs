@@ -150,8 +150,11 @@ impl Supervisor {
         // Two servers on one node would share its store.
         if let Some(mut server) = former.take() {
             server.abandon();
-            while tokio::time::timeout(SLOW_END, server.ended()).await.is_err() {
-                warn!("nobody is served: this node leads again, and its former server has not ended yet");
+            if tokio::time::timeout(SLOW_END, server.ended()).await.is_err() {
+                warn!("this node leads again, but its former server has not ended yet: it hands over");
+                *former = Some(server);
+                self.hand_over_without_server(transfers).await;
+                return Ok(Next::Follow);
             }
         }
         let relay = self.node.relay();
@@ -196,6 +199,17 @@ impl Supervisor {
         // It ends in the background; the ports are open again at once.
         *former = Some(server);
         Ok(Next::Follow)
+    }
+
+    /// Lets another node lead. A transfer that has begun has its turn first, and must not wait.
+    async fn hand_over_without_server(&self, transfers: &mut mpsc::Receiver<TransferRequest>) {
+        let mut handover = pin!(self.node.hand_over());
+        loop {
+            tokio::select! {
+                () = &mut handover => return,
+                Some(request) = transfers.recv() => request.proceed().await,
+            }
+        }
     }
 
     /// Waits until this leader is to hand over, and then until it is prepared. Returns the

@@ -261,7 +261,8 @@ fn check_options(config: &Config) -> Result<(), ClusterServerError> {
         let text = "the read port serves universes, but universes.enabled is false";
         return Err(ClusterServerError::Option { key: "cluster.read_listen", text });
     }
-    if !DescriptorReserve::is_possible_for(leading::worker_threads(config)) {
+    let of_read_port = config.cluster.read_address().map_or(0, |_| config.gateway.worker_threads());
+    if !DescriptorReserve::is_possible_for(leading::worker_threads(config) + of_read_port) {
         let text = "as the leader, this node would have too few file descriptors for its worker threads: \
                     raise ulimit -n, or lower this option or atlas.workers";
         return Err(ClusterServerError::Option { key: "gateway.workers", text });

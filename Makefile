@@ -18,7 +18,7 @@ test: test-rust $(SUITES)
 check: fmt deny check-timed doctest instructions $(NPM) browser
 	$(MAKE) -j2 check-suites check-lints
 
-.PHONY: check-timed check-untimed check-suites check-others check-lints
+.PHONY: check-timed check-untimed check-suites check-first-half check-second-half check-lints
 # Tests that assert their own duration run before the lints. The others run beside them, from a list of the binaries.
 # Plain cargo has no such list, so it runs all tests first.
 ifeq ($(TEST),test)
@@ -34,14 +34,18 @@ check-untimed:
 	MAKEFLAGS= cargo $(TEST) --binaries-metadata $(BINARIES) -E 'not ($(TIMED))'
 endif
 
-# Everything is built by now, and cargo would wait for the lock of the lints. The last two need both cores, and a
-# browser drops its requests when the cluster's tests add network interfaces.
+# Everything is built by now, and cargo would wait for the lock of the lints. The cluster's tests need both cores, and a
+# browser drops its requests when they add network interfaces.
 check-suites: check-untimed
-	MAKEFLAGS= $(MAKE) -j2 BUILD= test-console check-others
-	MAKEFLAGS= $(MAKE) BUILD= test-cluster test-openapi
+	MAKEFLAGS= $(MAKE) -j2 check-first-half check-second-half
+	MAKEFLAGS= $(MAKE) BUILD= test-cluster
 
-check-others:
-	MAKEFLAGS= $(MAKE) BUILD= $(filter-out test-console test-cluster test-openapi,$(SUITES))
+# The halves take about as long. The suites that install Debian's packages are in one of them, because apt has a lock.
+FIRST_HALF := test-console test-openapi
+check-first-half:
+	MAKEFLAGS= $(MAKE) BUILD= $(FIRST_HALF)
+check-second-half:
+	MAKEFLAGS= $(MAKE) BUILD= $(filter-out $(FIRST_HALF) test-cluster,$(SUITES))
 
 check-lints:
 	MAKEFLAGS= CARGO_TERM_QUIET=true nice -n 19 $(MAKE) clippy docs

@@ -139,24 +139,40 @@ fn a_node_does_not_start_with_options_that_it_could_not_lead_with() {
         ("hooks = { url = 'http://127.0.0.1:1', methods = ['kv:get'] }", "twice"),
         ("atlas = { listen = '127.0.0.1:0', topics = ['cluster:events', 'typo:a'] }", "typo"),
         ("atlas = { listen = '127.0.0.1:0', topics = ['cluster:*'] }", "patterns"),
-        ("gateway.workers = 128", "ulimit -n"),
     ] {
-        let home = tempfile::tempdir().unwrap();
-        let [address] = addresses();
-        let cluster = format!("cluster = {{ raft = true, node = 'a', listen = '{address}' }}");
-        let workers = if config.contains("workers") { "" } else { "gateway.workers = 2" };
-        let config = format!("gateway.listen = '127.0.0.1:0'\n{workers}\n{cluster}\n{config}");
-        std::fs::write(home.path().join("helios.toml"), config).unwrap();
-        let (mut command, script) =
-            (Command::new("sh"), "ulimit -n 1024 && exec \"$0\" serve --config helios.toml");
-        command.args(["-c", script, env!("CARGO_BIN_EXE_helios")]).current_dir(&home).stderr(Stdio::piped());
-        let mut node = command.spawn().unwrap();
-        let lines = BufReader::new(node.stderr.take().unwrap()).lines().map_while(Result::ok);
-        let said: String = lines.take_while(|line| !line.contains("is ready")).collect();
-        node.kill().and_then(|()| node.wait()).unwrap();
-        assert!(said.contains("this node") && said.contains(problem), "{problem}: {said}");
-        assert!(!home.path().join("data").exists());
+        let said = refusal_of(config, "$(ulimit -n)");
+        assert!(said.contains("cannot start on this node") && said.contains(problem), "{problem}: {said}");
     }
+}
+
+#[test]
+fn a_node_does_not_start_if_it_would_have_no_file_descriptors_for_clients_as_the_leader() {
+    for (config, limit) in [
+        ("gateway.workers = 128", "1024"),
+        ("gateway.workers = 19", "256"),
+        ("gateway.workers = 60\ncluster.read_listen = '127.0.0.1:0'", "1024"),
+    ] {
+        let said = refusal_of(config, limit);
+        assert!(said.contains("gateway.workers") && said.contains("ulimit -n"), "{config}: {said}");
+    }
+}
+
+/// Starts a node with a limit of file descriptors. It must create no data. Returns its error.
+fn refusal_of(config: &str, limit: &str) -> String {
+    let home = tempfile::tempdir().unwrap();
+    let [address] = addresses();
+    let cluster = format!("cluster.raft = true\ncluster.node = 'a'\ncluster.listen = '{address}'");
+    let config = format!("gateway.listen = '127.0.0.1:0'\n{cluster}\n{config}");
+    std::fs::write(home.path().join("helios.toml"), config).unwrap();
+    let script = format!("ulimit -n {limit} && exec \"$0\" serve --config helios.toml");
+    let mut command = Command::new("sh");
+    command.args(["-c", &script, env!("CARGO_BIN_EXE_helios")]).current_dir(&home).stderr(Stdio::piped());
+    let mut node = command.spawn().unwrap();
+    let lines = BufReader::new(node.stderr.take().unwrap()).lines().map_while(Result::ok);
+    let said = lines.take_while(|line| !line.contains("is ready")).collect();
+    node.kill().and_then(|()| node.wait()).unwrap();
+    assert!(!home.path().join("data").exists(), "{said}");
+    said
 }
 
 #[test]

@@ -14,6 +14,10 @@ const UNLIMITED: u64 = 10_240;
 /// The descriptors of a worker thread: four for its runtime, and a listening socket.
 const PER_THREAD: usize = 5;
 
+/// The descriptors of a node apart from its workers: files, ports and connections to other nodes.
+/// The leader of three has about 45.
+const BESIDE_THREADS: usize = 64;
+
 /// The sum of all [`DescriptorReserve`]s.
 static FOR_THREADS: AtomicU64 = AtomicU64::new(0);
 
@@ -23,9 +27,9 @@ static FOR_THREADS: AtomicU64 = AtomicU64::new(0);
 pub struct DescriptorReserve(u64);
 
 impl DescriptorReserve {
-    /// Whether so many worker threads would leave any descriptors to clients.
+    /// Whether a node with so many worker threads would have file descriptors left for clients.
     pub fn is_possible_for(threads: usize) -> bool {
-        threads.saturating_mul(PER_THREAD) < client_descriptors()
+        threads.saturating_mul(PER_THREAD) < client_descriptors().saturating_sub(BESIDE_THREADS)
     }
 
     /// Reserves those of so many worker threads.

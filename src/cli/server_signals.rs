@@ -12,10 +12,10 @@ use crate::config::ConfigSources;
 /// What fails if the process cannot listen for signals.
 pub(super) const SIGNALS: &str = "cannot listen for signals";
 
-/// Signals this close count as one: `timeout` sends its own to the process and to its group.
+/// A signal that repeats within this time forces no exit: `timeout` sends each one twice.
 const REPETITION: Duration = Duration::from_millis(100);
 
-/// The time that the main thread has to end the process in order.
+/// The time until the forced exit, in which the main thread can return and the log is written.
 const GRACE: Duration = Duration::from_millis(500);
 
 /// Listens for the signals. Call it before the start, so that none is missed.
@@ -25,21 +25,22 @@ pub(super) fn listen(sources: &ConfigSources) -> anyhow::Result<Signals> {
         signals = signals.with_reload().context(SIGNALS)?;
     }
     let stops = signal_hook::iterator::Signals::new([SIGTERM, SIGINT]).context(SIGNALS)?;
-    thread::Builder::new().name("helios-signals".into()).spawn(|| exit_at_second(stops)).context(SIGNALS)?;
+    thread::Builder::new().name("helios-signals".into()).spawn(|| force_exit(stops)).context(SIGNALS)?;
     Ok(signals)
 }
 
-/// The main thread reads no signals while it loads the store or waits for a disk. For the store,
-/// an exit is no worse than a crash.
+/// Forces an exit after the second signal. The main thread reads no signals while it loads the
+/// store or waits for a disk. The store recovers as after a crash.
 #[expect(
     clippy::disallowed_methods,
     reason = "it has a thread of its own, and the main thread may be blocked"
 )]
-fn exit_at_second(mut stops: signal_hook::iterator::Signals) {
+fn force_exit(mut stops: signal_hook::iterator::Signals) {
     stops.forever().next();
     thread::sleep(REPETITION);
     stops.pending().for_each(drop);
     stops.forever().next();
+    tracing::warn!("a second signal has arrived: the process exits without a graceful shutdown");
     thread::sleep(GRACE);
     std::process::exit(1);
 }

@@ -227,13 +227,15 @@ async fn a_second_signal_ends_a_server_that_is_stuck_in_its_start() {
         let mut command = helios(&[program]);
         command.envs(["GATEWAY", "ATLAS"].map(|port| (format!("HELIOS__{port}__LISTEN"), "127.0.0.1:0")));
         command.envs(["CERT", "KEY"].map(|file| (format!("HELIOS__ATLAS__TLS__{file}"), &pipe)));
-        let mut server = Killed(command.current_dir(&home).spawn().unwrap());
-        // It is open when the server has begun to read it.
+        let mut server = Killed(command.current_dir(&home).stdout(Stdio::piped()).spawn().unwrap());
+        // Opening the pipe blocks until the server reads it.
         let _writer = fs::OpenOptions::new().write(true).open(&pipe).unwrap();
         let status = found("it has ended", async || {
             send_signal(&server.0, "-TERM");
             server.0.try_wait().unwrap()
         });
         assert_eq!(status.await.code(), Some(1), "{program}");
+        let log = std::io::read_to_string(server.0.stdout.take().unwrap()).unwrap();
+        assert!(log.contains("a second signal"), "{program}: {log}");
     }
 }

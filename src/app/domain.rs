@@ -55,7 +55,8 @@ impl ServerDomain {
         {
             tracing::error!(%error, "cannot delete the stored sessions");
         }
-        // A node was checked at its start: a file that has gone since must not end each leader.
+        // A node has checked the CA file for NATS at its start. If the file is deleted later, each
+        // new leader would exit here.
         if !config.cluster.raft {
             RemoteTopics::check(&config.topics)?;
         }

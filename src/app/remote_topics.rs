@@ -12,7 +12,7 @@ pub(super) struct RemoteTopics(#[cfg(feature = "nats")] Option<Arc<nats::NatsBri
 
 #[cfg(feature = "nats")]
 impl RemoteTopics {
-    /// Fails if [`RemoteTopics::connect`] would, or could never get a connection.
+    /// Fails if an address of NATS is invalid, or its CA file is unreadable.
     pub(super) fn check(options: &TopicOptions) -> Result<(), StartError> {
         if !options.enabled || !options.nats.enabled() {
             return Ok(());

@@ -39,7 +39,6 @@ async fn start_node(home: &TempDir, peers: &[String], index: usize, servers: &Ar
     let (name, address) = peers[index].split_once(':').unwrap();
     let mut config = Config::default();
     config.gateway.listen.set_port(0);
-    config.gateway.drain_timeout = DurationOption::secs(1);
     config.store.data_dir = home.path().join(name);
     config.auth.anonymous.push("*".into());
     config.topics.namespaces.insert("game".into(), NamespaceOptions::open());
@@ -59,6 +58,7 @@ fn game(witness: Option<Arc<()>>) -> HeliosBuilder {
         SessionEvent::Closed { .. } | SessionEvent::Unloaded => drop(roster.lock().remove(&starling.id())),
         _ => {}
     };
+    // Blocks its thread while the file is an open pipe.
     let block =
         |_: Context, path: String| std::future::ready(Ok::<_, MethodError>(std::fs::read(path).is_ok()));
     Helios::builder().on_session(keep_roster).method("game:load", block).method(

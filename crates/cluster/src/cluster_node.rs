@@ -164,8 +164,9 @@ impl ClusterNode {
     }
 
     /// Makes each leadership transfer wait for the receiver, so that a server can hand its clients
-    /// over first. Call it once. [`ClusterNode::hand_over`] does not ask the receiver: drain the
-    /// server before it. It waits for other transfers, so drop the receiver or go on reading it.
+    /// over first. Call it once. [`ClusterNode::hand_over`] does not ask the receiver, so drain the
+    /// server first. Drop the receiver or keep reading it during that call: otherwise the call
+    /// deadlocks with a concurrent transfer.
     pub fn transfer_requests(&self) -> mpsc::Receiver<TransferRequest> {
         self.node.transfers.subscribe(true)
     }

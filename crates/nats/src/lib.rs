@@ -58,7 +58,7 @@ impl NatsBridge {
     /// Begins to connect, and goes on until it succeeds: the server works without NATS meanwhile.
     ///
     /// # Errors
-    /// If an address is invalid. Only [`check_options`] refuses an unreadable authority.
+    /// If an address is invalid. An unreadable CA file is retried; [`check_options`] refuses it.
     pub async fn connect(options: &NatsOptions, metrics: &Metrics) -> Result<Self, NatsError> {
         let connection = NatsConnection::open(options, metrics.group()).await?;
         let exporter = |name: &String| (name.clone(), Arc::new(Exporter::new(&connection, name, options)));

@@ -109,7 +109,7 @@ impl Supervisor {
     async fn follow(&self, state: &mut BetweenRoles) -> Result<Next, ClusterServerError> {
         let BetweenRoles { arriving, transfers, reloads, .. } = state;
         let (relay, store) = (self.node.relay(), self.node.store());
-        // In a handover, this node keeps its clients while those threads start.
+        // If this node becomes the leader, it still has its clients when the workers start.
         let _reserve = DescriptorReserve::for_threads(worker_threads(&self.config.own()));
         let (clients, open) = self.forward_clients(arriving)?;
         let mut link = pin!(relay.keep_link(|| self.config.own().connections.memory_limit()));
@@ -201,7 +201,8 @@ impl Supervisor {
         Ok(Next::Follow)
     }
 
-    /// Lets another node lead. A transfer that has begun has its turn first, and must not wait.
+    /// Lets another node lead. A concurrent transfer holds the lock that this needs, and waits for
+    /// the supervisor: it is let through, or both would deadlock.
     async fn hand_over_without_server(&self, transfers: &mut mpsc::Receiver<TransferRequest>) {
         let mut handover = pin!(self.node.hand_over());
         loop {

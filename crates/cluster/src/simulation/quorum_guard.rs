@@ -6,6 +6,7 @@ use tokio::time::{Instant, sleep};
 
 use super::eligibility::whole;
 use super::in_simulated_time;
+use super::wire::LATE;
 use super::world::World;
 use crate::node::RaftNode;
 use crate::quorum_guard::WAIT_MAX;
@@ -48,7 +49,8 @@ fn a_node_that_answers_but_has_no_leader_does_not_count_and_the_wait_has_a_limit
     in_simulated_time(async {
         let (world, leader, followers) = whole(3, 1).await;
         world.cut.lock().push((leader.member.address.parse().unwrap(), followers[1]));
-        sleep(Duration::from_secs(2)).await;
+        // A duplicated heartbeat can still arrive, and its lease must end.
+        sleep(LATE + Duration::from_secs(2)).await;
         let took = time_to_stop(&world.node(followers[0]).unwrap()).await;
         assert!(took.abs_diff(WAIT_MAX) < AT_ONCE, "{took:?}");
         world.stop().await;
@@ -74,6 +76,8 @@ fn a_node_that_is_cut_off_does_not_wait() {
     in_simulated_time(async {
         let (world, _, followers) = whole(3, 1).await;
         silence(&world, followers[0]);
+        // A duplicated heartbeat can still arrive.
+        sleep(LATE).await;
         assert!(time_to_stop(&world.node(followers[0]).unwrap()).await < Duration::from_millis(1_500));
         world.stop().await;
     });

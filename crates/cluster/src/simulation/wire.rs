@@ -16,7 +16,7 @@ use crate::wire::{NodeRequest, NodeResponse};
 const DELAY: Duration = Duration::from_millis(20);
 
 /// The longest that a doubled message takes.
-const LATE: Duration = Duration::from_secs(2);
+pub(super) const LATE: Duration = Duration::from_secs(2);
 
 #[derive(Clone)]
 pub(super) struct Wire {

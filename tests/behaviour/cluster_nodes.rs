@@ -163,6 +163,10 @@ impl Cluster {
             .envs(member.environment.clone())
             .stdout(File::create(member.directory.with_extension("log")).unwrap())
             .stderr(Stdio::piped());
+        // With a worker for each processor of a large machine, the node would refuse to start.
+        if self.descriptors_max.is_some_and(|limit| limit <= 256) {
+            command.env("HELIOS__GATEWAY__WORKERS", "2").env("HELIOS__ATLAS__WORKERS", "1");
+        }
         if member.advertised != member.address {
             command.env("HELIOS__CLUSTER__ADVERTISE", &member.advertised);
         }

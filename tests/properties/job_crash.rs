@@ -6,8 +6,9 @@
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, mpsc};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -31,6 +32,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// What workers were told, and where the server is.
 #[derive(Default)]
 struct Shared {
+    /// Locked while the server restarts, so that no worker starts in vain.
     url: Mutex<String>,
     /// By job and attempt: the end of the lease as the server told it first.
     started: Mutex<BTreeMap<(String, u64), u64>>,
@@ -66,8 +68,9 @@ async fn enqueue(shared: Arc<Shared>, jobs: std::ops::Range<u64>) {
     }
 }
 
-/// What a worker process writes before its reports.
-const REPORT: &str = "::";
+/// What a worker process writes before its reports. With one core, the test harness has already
+/// written to the line of the first one.
+const REPORT: &str = "report: ";
 
 /// A worker until its server is gone, or it is killed. It reports each lease that it gets, and each
 /// that is over, on its standard output. `held` are the leases that it had in the life before.
@@ -137,18 +140,28 @@ fn live(shared: &Shared, name: &str, mut random: Random) {
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
-        let reports = BufReader::new(child.stdout.take().unwrap()).lines();
-        let until = Duration::from_millis(50 + random.next_u64() % 300);
+        let lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
+        // It dies a moment after a number of reports, so it does as much work on a slow machine.
+        let (reports, moment) = (random.next_u64() % 32, random.up_to(Duration::from_millis(30)));
+        let heard = &AtomicU64::new(0);
         thread::scope(|scope| {
             let (ended, end) = mpsc::channel::<()>();
             scope.spawn(move || {
                 // It may end by itself.
-                let _ = end.recv_timeout(until);
+                let runs_after = |time| end.recv_timeout(time) == Err(RecvTimeoutError::Timeout);
+                let waits =
+                    || heard.load(Ordering::Relaxed) < reports && !shared.over.load(Ordering::Relaxed);
+                while waits() && runs_after(Duration::from_millis(10)) {}
+                runs_after(moment);
                 let _ = child.kill();
                 child.wait().unwrap();
             });
             // What it has said before it was killed counts.
-            reports.for_each(|line| hear(shared, &mut held, &line.unwrap()));
+            for line in lines {
+                let Some((_, report)) = line.split_once(REPORT) else { continue };
+                hear(shared, &mut held, report);
+                heard.fetch_add(1, Ordering::Relaxed);
+            }
             drop(ended);
         });
         if random.next_u64().is_multiple_of(2) {
@@ -158,9 +171,9 @@ fn live(shared: &Shared, name: &str, mut random: Random) {
 }
 
 /// A report of a worker process.
-fn hear(shared: &Shared, held: &mut BTreeMap<String, Value>, line: &str) {
+fn hear(shared: &Shared, held: &mut BTreeMap<String, Value>, report: &str) {
     // The last one may have been cut off.
-    let Some(Ok(report)) = line.strip_prefix(REPORT).map(serde_json::from_str::<Value>) else { return };
+    let Ok(report) = serde_json::from_str::<Value>(report) else { return };
     if let Some(id) = report["over"].as_str() {
         held.remove(id);
         return;
@@ -250,9 +263,10 @@ async fn run(seed: u64, jobs: u64) {
         while shared.started.lock().len() == before && Instant::now() < limit {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
+        let mut url = shared.url.lock();
         server.kill();
         server = Server::start_in(directory.path(), configuration);
-        shared.url.lock().clone_from(&server.url);
+        url.clone_from(&server.url);
     }
     enqueuing.await.unwrap();
     all_done(&shared, jobs).await;

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use futures_util::FutureExt;
 use helios::base::Random;
 use helios::client::{Client, ClientOptions, Received};
 use helios::testing::MockStarling;
@@ -39,6 +40,8 @@ const RATE: u64 = 100;
 /// What all parts of the soak know of each other.
 #[derive(Default)]
 struct Soak {
+    /// The listeners that have yet to subscribe.
+    starting: Cell<u64>,
     over: Cell<bool>,
     /// The last number of each topic, once nothing is published any more.
     last: RefCell<BTreeMap<String, u64>>,
@@ -137,6 +140,11 @@ impl Listener {
     }
 
     async fn live(mut self, soak: Rc<Soak>) {
+        soak.starting.set(soak.starting.get() - 1);
+        // It answers pings meanwhile: on a slow machine, the others take longer than a heartbeat.
+        while soak.starting.get() > 0 {
+            self.listen(Duration::from_secs(1), &soak).await;
+        }
         while !soak.over.get() {
             let rest = self.random.up_to(Duration::from_secs(8));
             self.listen(rest, &soak).await;
@@ -206,11 +214,12 @@ async fn everybody_gets_everything_once_whatever_happens() {
     let local = tokio::task::LocalSet::new();
     local
         .run_until(async {
-            let soak = Rc::<Soak>::default();
-            let listeners = (0..sessions).map(|at| Listener::begin(server.url.clone(), seed * 1_000_003 + at));
-            let listeners = all(listeners.collect(), 100).await;
-            let lives: Vec<_> =
-                listeners.into_iter().map(|it| tokio::task::spawn_local(it.live(Rc::clone(&soak)))).collect();
+            let soak = Rc::new(Soak { starting: Cell::new(sessions), ..Soak::default() });
+            let begin = |at| {
+                let listener = Listener::begin(server.url.clone(), seed * 1_000_003 + at);
+                listener.map(|it| tokio::task::spawn_local(it.live(Rc::clone(&soak))))
+            };
+            let lives = all((0..sessions).map(begin).collect(), 100).await;
             let mut overhearer = Client::connect(&server.url, &ClientOptions::default()).await.unwrap();
             overhearer.request("topic:subscribe", &json!({ "topic": "kept:*" })).await.unwrap();
             let overhearing = tokio::task::spawn_local(overhear(overhearer, Rc::clone(&soak)));

@@ -2,6 +2,7 @@
 //! again, or stops it if it has none to read.
 
 use std::io;
+use std::time::{Duration, Instant};
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -12,6 +13,7 @@ pub(crate) struct Signals {
     /// Without it, SIGHUP does what the process has inherited.
     hangup: Option<Signal>,
     on_hangup: Signaled,
+    last_stop: Option<Instant>,
 }
 
 /// What a signal asks for.
@@ -24,10 +26,14 @@ pub(crate) enum Signaled {
 }
 
 impl Signals {
+    /// Signals to stop count as one within this time: GNU `timeout` sends each one twice, and a
+    /// busy server reads the second one late.
+    pub(crate) const REPETITION: Duration = Duration::from_millis(500);
+
     pub(crate) fn new() -> io::Result<Self> {
         let (terminate, interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
         let hangup = is_killed_by_hangup().then(|| signal(SignalKind::hangup())).transpose()?;
-        Ok(Self { terminate, interrupt, hangup, on_hangup: Signaled::Stop("SIGHUP") })
+        Ok(Self { terminate, interrupt, hangup, on_hangup: Signaled::Stop("SIGHUP"), last_stop: None })
     }
 
     /// Takes SIGHUP for a request to read the configuration again.
@@ -35,7 +41,21 @@ impl Signals {
         Ok(Self { hangup: Some(signal(SignalKind::hangup())?), on_hangup: Signaled::Reload, ..self })
     }
 
+    /// Waits for a signal that is no [`Signals::REPETITION`].
     pub(crate) async fn next(&mut self) -> Signaled {
+        loop {
+            let signaled = self.receive().await;
+            if signaled == Signaled::Reload {
+                return signaled;
+            }
+            if self.last_stop.is_none_or(|last| last.elapsed() >= Self::REPETITION) {
+                self.last_stop = Some(Instant::now());
+                return signaled;
+            }
+        }
+    }
+
+    async fn receive(&mut self) -> Signaled {
         let hangup = async {
             match &mut self.hangup {
                 Some(hangup) => hangup.recv().await,

@@ -12,9 +12,6 @@ use crate::config::ConfigSources;
 /// What fails if the process cannot listen for signals.
 pub(super) const SIGNALS: &str = "cannot listen for signals";
 
-/// A signal that repeats within this time forces no exit: `timeout` sends each one twice.
-const REPETITION: Duration = Duration::from_millis(100);
-
 /// The time until the forced exit, in which the main thread can return and the log is written.
 const GRACE: Duration = Duration::from_millis(500);
 
@@ -37,7 +34,7 @@ pub(super) fn listen(sources: &ConfigSources) -> anyhow::Result<Signals> {
 )]
 fn force_exit(mut stops: signal_hook::iterator::Signals) {
     stops.forever().next();
-    thread::sleep(REPETITION);
+    thread::sleep(Signals::REPETITION);
     stops.pending().for_each(drop);
     stops.forever().next();
     tracing::warn!("a second signal has arrived: the process exits without a graceful shutdown");

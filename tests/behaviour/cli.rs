@@ -11,7 +11,7 @@ use helios::testing::TestServer;
 use serde_json::{Value, json};
 
 use crate::signals::send_signal;
-use crate::wait::PATIENCE;
+use crate::wait::{PATIENCE, found};
 
 pub(crate) fn helios(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_helios"));
@@ -201,7 +201,10 @@ async fn sigterm_finishes_requests_and_a_second_signal_ends_at_once() {
     let mut peer = Client::connect(&process.url, &ClientOptions::default()).await.unwrap();
     let slow = peer.send_request("demo:slow", Some(&json!({"ms": 2_000, "value": "kept"}))).await.unwrap();
     peer.request("demo:echo", &json!(1)).await.unwrap();
-    process.signal("-TERM");
+    // Signals that arrive together count as one.
+    for signal in ["-STOP", "-TERM", "-INT", "-CONT"] {
+        process.signal(signal);
+    }
     assert_eq!(peer.answer(&slow).await.unwrap(), json!("kept"));
     let end = loop {
         if let Err(error) = peer.receive().await {
@@ -222,8 +225,12 @@ async fn sigterm_finishes_requests_and_a_second_signal_ends_at_once() {
     )
     .await
     .unwrap();
-    process.signal("-TERM");
-    assert_eq!(process.exit_code().await, 1);
+    // One that follows the first too closely does not count.
+    let status = found("it has ended", async || {
+        process.signal("-TERM");
+        process.child.try_wait().unwrap()
+    });
+    assert_eq!(status.await.code(), Some(1));
     assert!(begin.elapsed() < Duration::from_secs(5));
 }
 

@@ -22,6 +22,10 @@ use listener::ListeningSocket;
 /// down before, it logs two harmless errors.
 const ACCEPTOR_PAUSE: Duration = Duration::from_millis(2);
 
+/// How long the end of a server waits for its threads. One that is blocked is left behind, as actix
+/// does with its workers. Once the next server starts, the store refuses its writes.
+const JOIN_WAIT: Duration = Duration::from_secs(2);
+
 /// The threads that serve forwarded connections.
 #[derive(Debug)]
 pub struct ForwardedConnections {
@@ -45,6 +49,12 @@ impl ServingThread {
         let arbiter = Arbiter::try_with_tokio_rt(|| Ok(for_thread))?;
         arbiter.spawn_fn(move || drop(actix_rt::spawn(serve_connections(gateway, arriving))));
         Ok(Self { arbiter, connections, _runtime })
+    }
+
+    fn join(self) {
+        if self.arbiter.join().is_err() {
+            tracing::error!("a thread of forwarded connections has panicked");
+        }
     }
 }
 
@@ -133,10 +143,16 @@ impl Drop for ForwardedConnections {
         for thread in &self.threads {
             thread.arbiter.stop();
         }
-        for thread in self.threads.drain(..) {
-            if thread.arbiter.join().is_err() {
-                tracing::error!("a thread of forwarded connections has panicked");
-            }
+        let (threads, (ended, end)) = (std::mem::take(&mut self.threads), std::sync::mpsc::channel());
+        let join = move || {
+            threads.into_iter().for_each(ServingThread::join);
+            // Nobody waits any more if it is late.
+            let _ = ended.send(());
+        };
+        // If it cannot be started, the threads end without being waited for.
+        let joining = std::thread::Builder::new().name("helios-join".into()).spawn(join);
+        if joining.is_ok() && end.recv_timeout(JOIN_WAIT).is_err() {
+            tracing::warn!("a handler blocks a thread of the server, which ends without it");
         }
     }
 }

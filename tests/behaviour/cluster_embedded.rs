@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::fs::OpenOptions;
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
 
@@ -15,13 +16,15 @@ use helios::testing::{MockStarling, TestServer};
 use parking_lot::Mutex;
 use serde_json::json;
 use tempfile::TempDir;
+use tokio::sync::mpsc;
+use tokio::time::timeout;
 
 use crate::accounts::text;
 use crate::accounts_sockets::closed;
 use crate::backups::run;
 use crate::cluster_nodes::addresses;
 use crate::http::agent;
-use crate::wait::{found, until};
+use crate::wait::{PATIENCE, found, until};
 
 /// Three nodes in this process, with the method `game:start`, which broadcasts to a team. Each
 /// server that they run holds a clone of `servers`.
@@ -61,14 +64,30 @@ fn game(witness: Option<Arc<()>>) -> HeliosBuilder {
     // Blocks its thread while the file is an open pipe.
     let block =
         |_: Context, path: String| std::future::ready(Ok::<_, MethodError>(std::fs::read(path).is_ok()));
-    Helios::builder().on_session(keep_roster).method("game:load", block).method(
-        "game:start",
-        move |ctx: Context, team: String| {
-            let _held = &witness;
-            let in_team = |starling: &Starling| starling.get::<String>("team").as_ref() == Some(&team);
-            std::future::ready(ctx.broadcast("game:begins", &team, in_team).map_err(MethodError::from))
-        },
-    )
+    // Makes the main thread of the server do the same when it ends.
+    let (paths, mut saved) = mpsc::unbounded_channel();
+    tokio::spawn(async move {
+        let mut guards = Vec::new();
+        while let Some(path) = saved.recv().await {
+            guards.push(ReadOnDrop(path));
+        }
+    });
+    let block_later =
+        move |_: Context, path: String| std::future::ready(Ok::<_, MethodError>(paths.send(path).is_ok()));
+    let builder = Helios::builder().method("game:load", block).method("game:save", block_later);
+    builder.on_session(keep_roster).method("game:start", move |ctx: Context, team: String| {
+        let _held = &witness;
+        let in_team = |starling: &Starling| starling.get::<String>("team").as_ref() == Some(&team);
+        std::future::ready(ctx.broadcast("game:begins", &team, in_team).map_err(MethodError::from))
+    })
+}
+
+struct ReadOnDrop(String);
+
+impl Drop for ReadOnDrop {
+    fn drop(&mut self) {
+        drop(std::fs::read(&self.0));
+    }
 }
 
 async fn player(node: &ClusterServer, team: &str) -> MockStarling {
@@ -155,22 +174,48 @@ async fn a_leader_that_loses_its_majority_frees_its_server() {
     until("no server is left", || Arc::strong_count(&servers) == 1).await;
 }
 
+fn named_pipe(home: &TempDir) -> PathBuf {
+    let pipe = home.path().join("pipe");
+    assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    pipe
+}
+
+/// Makes the nodes with these indices lead, one after the other.
+async fn transfer(via: &ClusterServer, leaders: &[usize]) {
+    for next in leaders {
+        let (address, name) = (via.node_address().to_string(), format!("node-{}", next % 3 + 1));
+        until("it leads", || run(&["cluster", "transfer", &name, "--address", &address], "").0).await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_whose_former_server_is_blocked_by_a_handler_hands_over() {
+async fn a_node_leads_again_and_stops_although_a_handler_still_blocks_its_thread() {
+    let home = tempfile::tempdir().unwrap();
+    let mut nodes = start_nodes(&home, &Arc::default()).await;
+    let (_, leader) = busy_client(&nodes).await;
+    let (other, pipe) = (&nodes[(leader + 1) % 3], named_pipe(&home));
+    let mut client = player(other, "red").await;
+    client.peer().send_request("game:load", Some(&json!(pipe))).await.unwrap();
+    let _writer = OpenOptions::new().write(true).open(&pipe).unwrap();
+    transfer(other, &[leader + 1, leader]).await;
+    let status = player(other, "blue").await.request("cluster:status", json!({})).await.unwrap();
+    assert_eq!(status["node"]["name"], format!("node-{}", leader + 1));
+    // It waits for the request until its drain timeout, and then for its data directory.
+    timeout(2 * PATIENCE, nodes.remove(leader).stop()).await.expect("it stops").unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_whose_former_server_does_not_end_hands_over() {
     let home = tempfile::tempdir().unwrap();
     let nodes = start_nodes(&home, &Arc::default()).await;
     let (_, leader) = busy_client(&nodes).await;
-    let (other, pipe) = (&nodes[(leader + 1) % 3], home.path().join("pipe"));
-    let mut client = player(other, "red").await;
-    assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
-    client.peer().send_request("game:load", Some(&json!(pipe))).await.unwrap();
-    let _writer = OpenOptions::new().write(true).open(&pipe).unwrap();
+    let (other, pipe) = (&nodes[(leader + 1) % 3], named_pipe(&home));
+    let _writer = OpenOptions::new().read(true).write(true).open(&pipe).unwrap();
+    player(other, "red").await.request("game:save", json!(pipe)).await.unwrap();
     // The third transfer meets the node while it waits for its former server.
-    for next in [(leader + 1) % 3, leader, (leader + 2) % 3, leader] {
-        let (address, name) = (other.node_address().to_string(), format!("node-{}", next + 1));
-        until("it leads", || run(&["cluster", "transfer", &name, "--address", &address], "").0).await;
-    }
-    player(other, "blue").await;
+    transfer(other, &[leader + 1, leader, leader + 2, leader]).await;
+    let status = player(other, "blue").await.request("cluster:status", json!({})).await.unwrap();
+    assert_ne!(status["node"]["name"], format!("node-{}", leader + 1));
 }
 
 #[tokio::test(flavor = "multi_thread")]

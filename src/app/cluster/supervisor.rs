@@ -27,7 +27,7 @@ use crate::app::start::{ClusterPlace, ServerSockets};
 /// Attempts to start the server. The first ones can fail because the leader has changed meanwhile.
 const STARTS_MAX: u32 = 5;
 
-/// A server ends within milliseconds, unless a handler blocks one of its threads.
+/// A server ends sooner, unless the application blocks its main thread.
 const SLOW_END: Duration = Duration::from_secs(5);
 
 pub(super) struct Supervisor {

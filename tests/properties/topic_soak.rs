@@ -37,11 +37,16 @@ const TOPICS: u64 = 100;
 /// Publications per second.
 const RATE: u64 = 100;
 
+/// Listeners to which something happens at the same time. Without a limit, a slow server falls
+/// behind until it refuses connections.
+const SUFFERING_MAX: u64 = 200;
+
 /// What all parts of the soak know of each other.
 #[derive(Default)]
 struct Soak {
     /// The listeners that have yet to subscribe.
     starting: Cell<u64>,
+    suffering: Cell<u64>,
     over: Cell<bool>,
     /// The last number of each topic, once nothing is published any more.
     last: RefCell<BTreeMap<String, u64>>,
@@ -140,7 +145,7 @@ impl Listener {
     }
 
     async fn live(mut self, soak: Rc<Soak>) {
-        soak.starting.set(soak.starting.get() - 1);
+        soak.starting.update(|count| count - 1);
         // It answers pings meanwhile: on a slow machine, the others take longer than a heartbeat.
         while soak.starting.get() > 0 {
             self.listen(Duration::from_secs(1), &soak).await;
@@ -148,7 +153,11 @@ impl Listener {
         while !soak.over.get() {
             let rest = self.random.up_to(Duration::from_secs(8));
             self.listen(rest, &soak).await;
-            self.suffer(&soak).await;
+            if soak.suffering.get() < SUFFERING_MAX {
+                soak.suffering.update(|count| count + 1);
+                self.suffer(&soak).await;
+                soak.suffering.update(|count| count - 1);
+            }
         }
         let last = soak.last.borrow().clone();
         let all =

@@ -16,9 +16,9 @@ pub(crate) struct LeaderTenure {
 }
 
 impl LeaderTenure {
-    /// `None` unless this node leads.
-    pub(crate) fn begin(relay: Relay) -> Option<Self> {
-        Some(Self { tenure: relay.tenure()?, lease: relay.lease(), relay })
+    /// Ends the tenure before it, of which a thread may be left. `None` unless this node leads.
+    pub(crate) async fn begin(relay: Relay) -> Option<Self> {
+        Some(Self { tenure: relay.next_tenure().await?, lease: relay.lease(), relay })
     }
 }
 

@@ -78,6 +78,12 @@ impl Relay {
         self.node.replica.tenure().filter(|_| self.node.has_majority())
     }
 
+    /// Begins a new tenure, if this node leads. Handles of earlier ones can write no more, and what
+    /// they have written can be read.
+    pub async fn next_tenure(&self) -> Option<Tenure> {
+        self.node.replica.next_tenure().await.filter(|_| self.node.has_majority())
+    }
+
     /// Begins a lease, which is valid while this node goes on leading with a majority.
     pub fn lease(&self) -> LeaderLease {
         LeaderLease::new(Arc::clone(&self.node))

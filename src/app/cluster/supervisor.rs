@@ -158,9 +158,7 @@ impl Supervisor {
             }
         }
         let relay = self.node.relay();
-        // What the server reads at its start is new as long as nobody else has led since.
-        let Some(tenure) = LeaderTenure::begin(relay.clone()).map(Arc::new) else { return Ok(Next::Follow) };
-        let Some(mut server) = self.start_server(&tenure).await? else { return Ok(Next::Follow) };
+        let Some((mut server, tenure)) = self.start_server().await? else { return Ok(Next::Follow) };
         info!("this node leads the cluster and serves all clients");
         first.into_iter().for_each(|client| server.serve(client));
         // Outside the loop, or a steady stream of clients would keep it from looking.
@@ -233,14 +231,15 @@ impl Supervisor {
     }
 
     /// Starts the server. Returns `None` if another node leads by now.
-    async fn start_server(&self, tenure: &Arc<LeaderTenure>) -> Result<Option<Leading>, ClusterServerError> {
+    async fn start_server(&self) -> Result<Option<(Leading, Arc<LeaderTenure>)>, ClusterServerError> {
         let mut attempt = 1;
         loop {
-            if tenure.is_over() {
+            // What the server reads at its start is new as long as nobody else has led since.
+            let Some(tenure) = LeaderTenure::begin(self.node.relay()).await.map(Arc::new) else {
                 return Ok(None);
-            }
-            match Leading::start(Arc::clone(&self.make), self.place(tenure)?).await {
-                Ok(server) => return Ok(Some(server)),
+            };
+            match Leading::start(Arc::clone(&self.make), self.place(&tenure)?).await {
+                Ok(server) => return Ok(Some((server, tenure))),
                 Err(_) if tenure.is_over() => return Ok(None),
                 Err(error) if attempt == STARTS_MAX => return Err(error.into()),
                 Err(error) => {

@@ -32,7 +32,7 @@ pub(super) struct ReplicaState {
     /// The term of the last blank entry: when it is applied, so is everything before it, and a
     /// leader elected in this term may execute requests.
     pub(super) barrier: Option<u64>,
-    /// The number of times that this node has begun to execute requests.
+    /// The number of the last tenure.
     pub(super) tenures: u32,
     /// Where the leader serves clients, if it is another node.
     pub(super) leader: Option<String>,

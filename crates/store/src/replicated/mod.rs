@@ -60,7 +60,8 @@ pub use snapshots::{SnapshotFile, SnapshotMeta};
 mod tests;
 
 /// An unbroken time in which a node executes requests. It ends when another node may have written,
-/// and when the outcome of a write is unknown; so one term of Raft may have several.
+/// when the outcome of a write is unknown, and by [`Replica::next_tenure`]; so one term of Raft may
+/// have several.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Tenure(u32);
 

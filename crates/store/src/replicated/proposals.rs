@@ -17,7 +17,7 @@ use crate::error::StoreError;
 use crate::events;
 use crate::outcome::{CommandError, WorkResult};
 use crate::queue::WriterMessage;
-use crate::reply_batching;
+use crate::reply_batching::{self, ReplyTo};
 use crate::writer::{BATCH_BYTES_MAX, MAINTENANCE_INTERVAL, SWEEP_INTERVAL, SWEEP_KEYS_MAX};
 use base::ByteSize;
 
@@ -140,6 +140,22 @@ impl Replica {
     /// Returns the tenure in which this node executes requests.
     pub fn tenure(&self) -> Option<Tenure> {
         self.0.state.lock().tenure()
+    }
+
+    /// Ends the tenure and returns the next one, if this node executes requests. That fences the
+    /// handles of a writer that is replaced while the node goes on leading. It waits for the writes
+    /// in flight, so that the next writer reads them.
+    pub async fn next_tenure(&self) -> Option<Tenure> {
+        let (answer, applied) = oneshot::channel();
+        let tenure = {
+            let mut state = self.0.state.lock();
+            state.tenures = state.tenures.wrapping_add(1);
+            let tenure = state.tenure()?;
+            let Some(last) = state.in_flight.back_mut() else { return Some(tenure) };
+            last.answers.push((ReplyTo::direct(answer), Vec::new()));
+            tenure
+        };
+        matches!(applied.await, Ok(Ok(_))).then_some(tenure)
     }
 
     /// A proposal was not accepted: its requests fail. No other is executed until a blank entry

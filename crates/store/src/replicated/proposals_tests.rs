@@ -1,4 +1,4 @@
-//! How much a leader proposes at once.
+//! How much a leader proposes at once, and for whom.
 
 use std::sync::Arc;
 
@@ -109,4 +109,25 @@ fn values_must_fit_into_an_entry() {
     let options = StoreOptions { value_bytes_max: ByteSize::mib(65), ..StoreOptions::default() };
     let refused = open_replica(&options, deps(), FlushMode::Caller).err().unwrap();
     assert_eq!(refused.to_string(), "store.value_bytes_max: must be at most 64MiB on a cluster");
+}
+
+#[tokio::test]
+async fn the_next_tenure_sees_the_writes_in_flight_and_refuses_later_ones() {
+    let (replica, set) = (leader(), || Command::set(*b"key", Value::bytes(*b"value")));
+    let former = replica.store_of(replica.next_tenure().await.unwrap());
+    let next = async {
+        let events = replica.next_events(u64::MAX).await;
+        let [ReplicaEvent::Propose(proposal)] = &events[..] else { panic!("{events:?}") };
+        let begin = async {
+            let store = replica.store_of(replica.next_tenure().await.unwrap());
+            assert!(store.view().value(b"key").is_some());
+            store
+        };
+        let committed = async { apply(&replica, LogPayload::Records(proposal.records.clone())) };
+        tokio::join!(biased; begin, committed).0
+    };
+    let (early, next) = tokio::join!(biased; former.run(set()), next);
+    let (late, new, _) = tokio::join!(biased; former.run(set()), next.run(set()), commit(&replica));
+    assert!(early.is_ok() && new.is_ok());
+    assert_eq!(late.err(), Some(StoreError::NotLeader { leader: None }));
 }

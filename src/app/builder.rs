@@ -218,7 +218,7 @@ impl HeliosBuilder {
 
     /// Runs `handler` in this process for jobs of a type, one at a time: `async fn(JobContext,
     /// Payload) -> Result<Result, JobFailure>`. If it fails or panics, the job is retried according
-    /// to its options.
+    /// to its options. Each running job has a thread of its own, so it may compute or block.
     pub fn job<P, R, F, Fut>(self, kind: &str, handler: F) -> Self
     where
         P: DeserializeOwned + Send + 'static,

@@ -5,6 +5,7 @@ mod builder;
 mod cluster;
 mod domain;
 mod dry_run;
+mod job_runtime;
 mod listening;
 mod live_options;
 mod proxy;

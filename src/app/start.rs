@@ -12,6 +12,7 @@ use thiserror::Error;
 use super::builder::HeliosBuilder;
 use super::cluster::PortRelay;
 use super::domain::ServerDomain;
+use super::job_runtime::JobRuntime;
 use super::listening::listen;
 use super::proxy::ProxyError;
 use super::running::RunningServer;
@@ -156,10 +157,11 @@ async fn start_on(
     sockets: ServerSockets,
     cluster: Option<(Store, PortRelay, Administrator, Arc<dyn Leadership>)>,
 ) -> Result<RunningServer, StartError> {
-    let (plugins, jobs) = (take(&mut builder.plugins), take(&mut builder.jobs));
+    let (plugins, mut jobs) = (take(&mut builder.plugins), take(&mut builder.jobs));
     let config = builder.config.clone();
     session::check_namespaces(&builder.providers)?;
     check_jobs(&config, &jobs)?;
+    let job_runtime = JobRuntime::start(&mut jobs).map_err(ListenError::Start)?;
     let proxy = config.proxy.enabled().then(|| ProxySockets::bind(&config.proxy)).transpose()?;
     let split = |(store, relay, administrator, leadership)| ((store, administrator), (relay, leadership));
     let (cluster, node) = cluster.map(split).unzip();
@@ -168,7 +170,7 @@ async fn start_on(
     let error = match ServerDomain::open(&config, &storage, proxy).await {
         Ok(domain) => match listen(builder, sockets, (&storage, &domain), node).await {
             Ok(listening) => {
-                let workers = start_work(&config, (&storage, &domain), jobs);
+                let workers = start_work(&config, (&storage, &domain), jobs, job_runtime);
                 return Ok(RunningServer::new(listening, storage, domain, workers));
             }
             Err(error) => {
@@ -187,13 +189,14 @@ fn start_work(
     config: &Config,
     (storage, domain): (&Storage, &ServerDomain),
     jobs: Vec<JobHandler>,
+    runtime: Option<Arc<JobRuntime>>,
 ) -> JobWorkers {
     if storage.administrator.is_none() {
         let patience = || std::future::ready(Duration::ZERO);
         actix_rt::spawn(backup::run_schedule(config.backup.clone(), storage.store.clone(), patience));
     }
     let jobs = jobs.into_iter().chain(workers::research_handlers(config, domain.research.as_ref()));
-    JobWorkers::start(domain.queue.as_ref(), jobs.collect())
+    JobWorkers::start(domain.queue.as_ref(), jobs.collect(), runtime)
 }
 
 /// Checks that the types of job handlers are valid and the job queue is enabled.

@@ -9,11 +9,13 @@ use futures_util::future::{BoxFuture, FutureExt, join_all};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
+use super::job_runtime::JobRuntime;
 use crate::config::Config;
 use jobs::{JobContext, JobFailure, JobQueue, JobReply, WorkerOptions, run_worker};
 use research::{DELIVERY_JOB, EXPORT_JOB, RUN_JOB, Research, STUDY_JOB};
 
-type Handle = dyn Fn(JobContext) -> BoxFuture<'static, Result<JobReply, JobFailure>> + Send + Sync;
+pub(super) type HandleJob =
+    dyn Fn(JobContext) -> BoxFuture<'static, Result<JobReply, JobFailure>> + Send + Sync;
 
 /// A handler for jobs of one type.
 pub(super) struct JobHandler {
@@ -21,7 +23,7 @@ pub(super) struct JobHandler {
     concurrency: usize,
     /// How long its running jobs may take to finish at shutdown.
     grace: Duration,
-    handle: Arc<Handle>,
+    pub(super) handle: Arc<HandleJob>,
 }
 
 impl JobHandler {
@@ -87,10 +89,16 @@ const GRACE: Duration = Duration::from_secs(5);
 pub(super) struct JobWorkers {
     stop: CancellationToken,
     tasks: Vec<JoinHandle<()>>,
+    /// It outlives the jobs: methods may share connections that a job has opened.
+    _runtime: Option<Arc<JobRuntime>>,
 }
 
 impl JobWorkers {
-    pub(super) fn start(queue: Option<&JobQueue>, handlers: Vec<JobHandler>) -> Self {
+    pub(super) fn start(
+        queue: Option<&JobQueue>,
+        handlers: Vec<JobHandler>,
+        runtime: Option<Arc<JobRuntime>>,
+    ) -> Self {
         let stop = CancellationToken::new();
         let run = |(queue, handler): (JobQueue, JobHandler)| {
             let JobHandler { kind, concurrency, grace, handle } = handler;
@@ -111,7 +119,7 @@ impl JobWorkers {
         };
         // Handlers without a queue were rejected before.
         let tasks = handlers.into_iter().filter_map(|it| Some((queue?.clone(), it))).map(run).collect();
-        Self { stop, tasks }
+        Self { stop, tasks, _runtime: runtime }
     }
 
     /// Stops taking jobs and waits for running ones. Returns those that do not finish in time to

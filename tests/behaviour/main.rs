@@ -94,6 +94,7 @@ mod http_shares;
 mod idle_crowds;
 mod in_memory;
 mod jobs;
+mod jobs_blocking;
 mod jobs_owners;
 mod jobs_registration;
 mod jobs_rest;

@@ -7,6 +7,7 @@ import { after, afterEach, before, test } from 'node:test';
 
 import { newId } from '../src/message.js';
 import { Starling } from '../src/node.js';
+import { NodeWebSocket } from '../src/node-websocket.js';
 import { msUntilRefresh, refreshTimes } from '../src/renewal.js';
 import { cable } from './cable.js';
 import { startServer, until } from './helper.js';
@@ -473,3 +474,19 @@ for (const [situation, isRefusalHeard, received, expected] of [
     assert.deepEqual(await restart({ position: 1 + isRefusalHeard, received }), expected);
   });
 }
+
+test('a session is resumed by the next connection if its token does not arrive in time', async (t) => {
+  const impatient = await startServer([], { HELIOS__CONNECTIONS__HANDSHAKE_TIMEOUT: '2s' });
+  t.after(() => impatient.stop());
+  let sockets = 0;
+  class SecondIsMute extends NodeWebSocket {
+    number = ++sockets;
+    send(data) {
+      if (this.number !== 2) super.send(data);
+    }
+  }
+  const { client, line } = await wired({ WebSocket: SecondIsMute }, impatient.port);
+  const { same, recovered, reason } = await cutAndBack(client, line);
+  assert.deepEqual({ same, recovered, reason }, { same: true, recovered: true, reason: null });
+  assert.ok(sockets > 2);
+});

@@ -20,7 +20,7 @@ use super::resume_message::parse_resume_request;
 use super::session::Session;
 use base::{StarlingId, TimeSlice};
 use identity::Principal;
-use protocol::{Dialect, TOPIC_AUTH_EXPIRED};
+use protocol::{CloseCode, Dialect, TOPIC_AUTH_EXPIRED};
 
 /// The handler of a connection that belongs to a session.
 #[derive(Debug)]
@@ -209,9 +209,10 @@ async fn resolve_session(pending: PendingSession, claim: Option<ResumeRequest>, 
     }
 }
 
-/// Gives a new session to a peer that has announced a token and sends nothing within `limit`. Very
-/// many peers may be awaited at once, so this task holds next to nothing.
-async fn time_out(pending: Weak<RefCell<BufferedMessages>>, starlings: Starlings, limit: Duration) {
+/// Disconnects a peer that has announced a token and sends nothing within `limit`. It tries again,
+/// whereas a new session would replace its own. Very many peers may be awaited at once, so this
+/// task holds next to nothing.
+async fn time_out(pending: Weak<RefCell<BufferedMessages>>, limit: Duration) {
     tokio::time::sleep(limit).await;
     let Some(pending) = pending.upgrade() else { return };
     let started = {
@@ -219,7 +220,8 @@ async fn time_out(pending: Weak<RefCell<BufferedMessages>>, starlings: Starlings
         buffered.closed || std::mem::replace(&mut buffered.started, true)
     };
     if !started {
-        actix_rt::spawn(resolve_session(pending, None, starlings));
+        let link = Arc::clone(&pending.borrow().link);
+        link.close(CloseCode::IdleTimeout, "the announced starling:resume has not arrived in time");
     }
 }
 
@@ -245,7 +247,7 @@ impl ConnectionHandler for ConnectionSession {
                 };
                 let pending = Rc::new(RefCell::new(buffered));
                 let limit = self.starlings.shared().options.get().handshake_timeout.get();
-                actix_rt::spawn(time_out(Rc::downgrade(&pending), self.starlings.clone(), limit));
+                actix_rt::spawn(time_out(Rc::downgrade(&pending), limit));
                 State::Resolving(pending)
             }
             other => other,

@@ -23,7 +23,7 @@ pub enum CloseCode {
     SlowConsumer,
     /// The peer did not answer a ping (heartbeat) in time.
     PingTimeout,
-    /// The connection was idle for too long.
+    /// The connection was idle for too long, or its announced `starling:resume` did not arrive.
     IdleTimeout,
     /// Another connection has resumed the session.
     TakenOver,

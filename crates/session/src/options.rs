@@ -22,7 +22,8 @@ pub struct ConnectionOptions {
     /// or one such as `https://example.com`. Clients that send no Origin are no browsers and may
     /// always connect.
     pub origins: Vec<String>,
-    /// Time to receive the whole head of an HTTP request and to finish a TLS handshake.
+    /// Time to receive the whole head of an HTTP request, to finish a TLS handshake, and to receive
+    /// a `starling:resume` that the client has announced.
     pub handshake_timeout: DurationOption,
     /// Time without a message after which a connection is closed with 4010; "0s" means never.
     pub idle_timeout: DurationOption,

@@ -86,7 +86,18 @@ async fn two_hundred_thousand_hypotheses_do_not_slow_a_page_down() {
     let first =
         research.hypotheses.create(&actor, NewHypothesis::new("Something holds", "ml")).await.unwrap();
     let records = &research.hypotheses.records;
-    for _ in 0..200 {
+    // The shortest of several, which nothing else has disturbed.
+    let middle_page = |count: usize| {
+        let once = |_| {
+            let began = Instant::now();
+            let listed = research.hypotheses.list(&actor, Some(Domain::Ml), None, (count / 2, 100));
+            assert_eq!(listed.map(|(page, total)| (page.len(), total)).unwrap(), (100, count + 1));
+            began.elapsed()
+        };
+        (0..5).map(once).min().unwrap()
+    };
+    let mut among_few = Duration::ZERO;
+    for round in 0..200 {
         let commands = (0..1_000).flat_map(|_| {
             let new = Hypothesis { id: RecordId::generate(), ..first.clone() };
             let mut commands = vec![records.put(new.id, &new)];
@@ -95,11 +106,13 @@ async fn two_hundred_thousand_hypotheses_do_not_slow_a_page_down() {
         });
         let commit = AtomicCommit { commands: commands.collect(), ..AtomicCommit::default() };
         records.store.commit(commit).await.unwrap();
+        if round == 0 {
+            among_few = middle_page(1_000);
+        }
     }
-    let began = Instant::now();
-    let (page, total) = research.hypotheses.list(&actor, Some(Domain::Ml), None, (100_000, 100)).unwrap();
-    assert_eq!((page.len(), total), (100, 200_001));
-    assert!(began.elapsed() < Duration::from_millis(100), "a page took {:?}", began.elapsed());
+    let among_many = middle_page(200_000);
+    println!("a page took {among_few:?} among few, and {among_many:?} among many");
+    assert!(among_many < 10 * among_few);
 }
 
 #[tokio::test]

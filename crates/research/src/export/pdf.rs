@@ -210,6 +210,8 @@ impl Layout<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Instant;
+
     use super::*;
     use crate::id::Time;
 
@@ -221,13 +223,14 @@ mod tests {
         };
         table.rows = (0..1_000).map(row).collect();
         let report = Report { tables: vec![table], ..Report::new("Many".into(), Time(0)) };
-        let started = std::time::Instant::now();
-        let written = pdf(&report).unwrap();
-        assert!(
-            written.starts_with(b"%PDF-") && started.elapsed().as_millis() < 3_000,
-            "{:?}",
-            started.elapsed()
-        );
+        // The yardstick, for a machine of any speed: to measure the width of each cell once.
+        let (face, started) = (Face::regular().unwrap(), Instant::now());
+        let cells = report.tables[0].rows.iter().flatten();
+        assert!(cells.map(|cell| face.width(&cell.to_string(), TEXT)).sum::<f32>() > WIDTH);
+        let (measuring, started) = (started.elapsed(), Instant::now());
+        let (written, writing) = (pdf(&report).unwrap(), started.elapsed());
+        println!("{measuring:?} to measure the text, {writing:?} to write it");
+        assert!(written.starts_with(b"%PDF-") && writing < 12 * measuring);
         assert!(written.len() < 2 << 20, "{} bytes", written.len());
     }
 }

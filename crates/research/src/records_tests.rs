@@ -86,7 +86,7 @@ async fn two_hundred_thousand_hypotheses_do_not_slow_a_page_down() {
     let first =
         research.hypotheses.create(&actor, NewHypothesis::new("Something holds", "ml")).await.unwrap();
     let records = &research.hypotheses.records;
-    // The shortest of several, which nothing else has disturbed.
+    // The time to list the middle page. The shortest of five runs is the least disturbed.
     let middle_page = |count: usize| {
         let once = |_| {
             let began = Instant::now();

@@ -209,9 +209,9 @@ async fn resolve_session(pending: PendingSession, claim: Option<ResumeRequest>, 
     }
 }
 
-/// Disconnects a peer that has announced a token and sends nothing within `limit`. It tries again,
-/// whereas a new session would replace its own. Very many peers may be awaited at once, so this
-/// task holds next to nothing.
+/// Disconnects a peer that has announced a token and sends nothing within `limit`. The peer then
+/// reconnects and resumes; a new session would replace the one it has. Very many peers may be
+/// awaited at once, so this task holds next to nothing.
 async fn time_out(pending: Weak<RefCell<BufferedMessages>>, limit: Duration) {
     tokio::time::sleep(limit).await;
     let Some(pending) = pending.upgrade() else { return };

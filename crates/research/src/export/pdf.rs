@@ -223,7 +223,7 @@ mod tests {
         };
         table.rows = (0..1_000).map(row).collect();
         let report = Report { tables: vec![table], ..Report::new("Many".into(), Time(0)) };
-        // The yardstick, for a machine of any speed: to measure the width of each cell once.
+        // The baseline for the speed of this machine: the time to measure each cell once.
         let (face, started) = (Face::regular().unwrap(), Instant::now());
         let cells = report.tables[0].rows.iter().flatten();
         assert!(cells.map(|cell| face.width(&cell.to_string(), TEXT)).sum::<f32>() > WIDTH);

@@ -66,7 +66,7 @@ pub(super) async fn finish_requests(
 ) -> i64 {
     let (shared, starlings) = (&gateway.shared, &gateway.starlings);
     let (started, limit) = (Instant::now(), gateway.options.get().drain_timeout.get());
-    let running = &shared.connection_metrics.in_flight;
+    let running = &shared.in_flight;
     let is_done = || running.get() <= 0 || are_stuck();
     info!(peers = starlings.count(), "draining");
     shared.begin_drain(reconnect_window(starlings.count(), &gateway.options.get()));

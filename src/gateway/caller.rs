@@ -259,7 +259,7 @@ impl<'a> MethodCaller<'a> {
         let payload = payload.transpose().map_err(|error| MethodError::invalid([error]))?;
         let call = self.admit(peer, method).await?;
         // Graceful shutdown waits for requests in flight.
-        let _counted = shared.connection_metrics.in_flight.track();
+        let _counted = shared.in_flight.track();
         let (answer, answered) = oneshot::channel::<MethodResult>();
         // If the client has disconnected, the result is dropped.
         call.run(payload.as_ref().map(Payload::as_raw), |result, context| {

@@ -198,9 +198,11 @@ async fn a_node_leads_again_and_stops_although_a_handler_still_blocks_its_thread
     client.peer().send_request("game:load", Some(&json!(pipe))).await.unwrap();
     let _writer = OpenOptions::new().write(true).open(&pipe).unwrap();
     transfer(other, &[leader + 1, leader]).await;
-    let status = player(other, "blue").await.request("cluster:status", json!({})).await.unwrap();
+    let mut client = player(other, "blue").await;
+    let status = client.request("cluster:status", json!({})).await.unwrap();
     assert_eq!(status["node"]["name"], format!("node-{}", leader + 1));
-    // It waits for the request until its drain timeout, and then for its data directory.
+    // This server does not wait for the request of the former one, only for its data directory.
+    client.request("config:apply", json!({ "values": { "gateway.drain_timeout": "10m" } })).await.unwrap();
     timeout(2 * PATIENCE, nodes.remove(leader).stop()).await.expect("it stops").unwrap();
 }
 

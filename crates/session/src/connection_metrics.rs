@@ -1,10 +1,8 @@
 //! Metrics of connections, and of the messages and calls that pass through them.
 
-use std::sync::Arc;
-
 use prometheus::{IntCounter, IntCounterVec, IntGauge, Opts, Registry};
 
-use crate::{RequestsInFlight, UnmeasuredConnections};
+use crate::{InFlightGauge, UnmeasuredConnections};
 use telemetry::register::{counter, counters, gauge, registered};
 use telemetry::{MetricGroup, PerThreadCounter, PerThreadCounterVec};
 
@@ -41,7 +39,7 @@ pub struct ConnectionMetrics {
     /// Evictions for `connections.memory_max`, by action: trim, close.
     pub evictions: IntCounterVec,
     /// Requests accepted and not yet answered.
-    pub in_flight: Arc<RequestsInFlight>,
+    pub in_flight: InFlightGauge,
     /// Method handlers that panicked.
     pub handler_panics: IntCounter,
     /// Answers that came after the caller had already received one.
@@ -58,7 +56,6 @@ impl MetricGroup for ConnectionMetrics {
     fn register(of: &Registry) -> Self {
         let per_thread = |name, help| registered(of, PerThreadCounter::new(name, help));
         let received = Opts::new("helios_messages_received_total", "Whole messages read");
-        let in_flight = gauge(of, "helios_requests_in_flight", "Requests not yet answered");
         Self {
             violations: counter(of, "helios_protocol_violations_total", "Protocol violations"),
             connections: gauge(of, "helios_connections", "Open sockets"),
@@ -79,7 +76,7 @@ impl MetricGroup for ConnectionMetrics {
             memory_bytes: gauge(of, "helios_connection_memory_bytes", "Memory of connections"),
             unmeasured: UnmeasuredConnections::default(),
             evictions: counters(of, "helios_connection_evictions_total", "Evictions for memory", &["action"]),
-            in_flight: Arc::new(RequestsInFlight::new(in_flight)),
+            in_flight: registered(of, InFlightGauge::new()),
             handler_panics: counter(of, "helios_handler_panics_total", "Method handlers that panicked"),
             late_answers: counter(of, "helios_late_answers_total", "Answers after the first one"),
             proxied: counters(of, "helios_peer_messages_total", "Messages between clients", &["outcome"]),

@@ -90,7 +90,7 @@ pub use recovery::{
     ResumeRequest, SessionChange, SessionEndReason, SessionEvent, SessionRecord, SessionStorage,
     SessionStorageError, StateProvider, StoredContents, check_namespaces,
 };
-pub use requests_in_flight::{CountedRequest, EarlierRequests, RequestsInFlight};
+pub use requests_in_flight::{CountedRequest, EarlierRequests, InFlightGauge, RequestsInFlight};
 pub use session::write_message_frame;
 pub use session::{
     ClientHistory, CompoundRequest, CompoundRequests, ConnectionDrain, RetainedBytes, Session, SessionLoad,

@@ -120,7 +120,7 @@ impl InboundMessages {
         let (slot, sequencer) = (self.sequencer.reserve(), self.sequencer.clone());
         let (session, link) = (Arc::clone(&self.session), Arc::clone(&self.link));
         // A drain waits for messages that count as received, also if they have not begun.
-        let counted = link.metrics().in_flight.track();
+        let counted = session.shared.in_flight.track();
         actix_rt::spawn(async move {
             let _counted = counted;
             // Otherwise the queue is dropped, and the peer repeats its requests to the next leader.

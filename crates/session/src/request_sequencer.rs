@@ -12,17 +12,18 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 use super::link::Link;
+use super::requests_in_flight::RequestsInFlight;
 use base::TimeSlice;
 
 /// Processes a message or starts a call.
 type Work = Box<dyn FnOnce()>;
 
 /// The queue of one connection. Clones share it.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(super) struct RequestSequencer(Rc<RefCell<SequencerQueue>>);
 
-#[derive(Default)]
 struct SequencerQueue {
+    in_flight: Arc<RequestsInFlight>,
     slots: VecDeque<Slot>,
     next: u64,
     /// A task runs the ready work, in time slices.
@@ -162,17 +163,23 @@ const MESSAGES_MAX: usize = 10_000;
 const BYTES_MAX: usize = 16 << 20;
 
 impl RequestSequencer {
-    /// Creates the queue of a connection that takes a session over. What the previous connection
-    /// has received is processed first.
-    pub(super) fn after(previous: Arc<RequestBacklog>, link: &Arc<Link>) -> Self {
-        let sequencer = Self::default();
-        {
-            let mut queue = sequencer.0.borrow_mut();
-            let before = (!previous.is_done()).then(|| Arc::clone(&previous));
-            queue.backlog = Arc::new(RequestBacklog { before, ..RequestBacklog::default() });
-            queue.previous = Some((previous, Arc::clone(link)));
-        }
-        sequencer
+    /// Creates the queue of a connection. If it takes a session over, what the `previous`
+    /// connection has received is processed first.
+    pub(super) fn new(
+        previous: Option<Arc<RequestBacklog>>,
+        link: &Arc<Link>,
+        in_flight: &Arc<RequestsInFlight>,
+    ) -> Self {
+        let before = previous.clone().filter(|previous| !previous.is_done());
+        Self(Rc::new(RefCell::new(SequencerQueue {
+            in_flight: Arc::clone(in_flight),
+            slots: VecDeque::new(),
+            next: 0,
+            is_running: false,
+            bytes: 0,
+            backlog: Arc::new(RequestBacklog { before, ..RequestBacklog::default() }),
+            previous: previous.map(|previous| (previous, Arc::clone(link))),
+        })))
     }
 
     /// The messages that this connection has received and not processed yet.
@@ -203,7 +210,7 @@ impl RequestSequencer {
         }
         let (slot, sequencer) = (self.reserve(), self.clone());
         // A drain waits for messages that count as received, also if they have not begun.
-        let counted = link.metrics().in_flight.track();
+        let counted = self.0.borrow().in_flight.track();
         actix_rt::spawn(async move {
             let _counted = counted;
             previous.drained().await;
@@ -250,7 +257,7 @@ impl RequestSequencer {
             slot.work = Some(work);
         }
         if let Some(_running) = RunningQueue::begin(self) {
-            let _counted = link.metrics().in_flight.track();
+            let _counted = self.0.borrow().in_flight.track();
             self.run_ready(link).await;
         }
         reserved.unfilled_in = None;

@@ -1,15 +1,17 @@
 //! The count of a server's requests in flight, for which a drain waits.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU8, Ordering};
+use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use prometheus::IntGauge;
+use prometheus::core::{Collector, Desc};
+use prometheus::proto::MetricFamily;
 
-/// Requests that were accepted and are not answered yet.
-#[derive(Debug)]
+/// The requests that one server has accepted and not answered yet.
+#[derive(Debug, Default)]
 pub struct RequestsInFlight {
-    all: IntGauge,
+    all: Arc<AtomicI64>,
     /// How many marks are set.
     marks: AtomicU8,
     /// For each mark, those that began after it. They change `all` under this lock, so that the
@@ -31,14 +33,18 @@ pub struct CountedRequest(Arc<RequestsInFlight>, RequestStart);
 #[derive(Debug)]
 pub struct EarlierRequests(Arc<RequestsInFlight>, usize);
 
-impl RequestsInFlight {
-    pub(crate) fn new(all: IntGauge) -> Self {
-        Self { all, marks: AtomicU8::new(0), later: Mutex::default() }
-    }
+/// The metric of requests in flight: the sum over the servers of a node. A former leader's server
+/// is among them while a request blocks one of its threads.
+#[derive(Clone, Debug)]
+pub struct InFlightGauge {
+    servers: Arc<Mutex<Vec<Weak<AtomicI64>>>>,
+    gauge: IntGauge,
+}
 
+impl RequestsInFlight {
     /// The number of requests in flight.
     pub fn get(&self) -> i64 {
-        self.all.get()
+        self.all.load(Ordering::Relaxed)
     }
 
     /// Counts a request until the result is dropped.
@@ -70,7 +76,7 @@ impl RequestsInFlight {
 
     fn add(&self, start: RequestStart, count: i64) {
         match start.after_marks {
-            0 => self.all.add(count),
+            0 => self.add_to_all(count),
             marks => self.add_later(marks.into(), count),
         }
     }
@@ -79,7 +85,11 @@ impl RequestsInFlight {
     fn add_later(&self, marks: usize, count: i64) {
         let mut later = self.later.lock();
         later.iter_mut().take(marks).for_each(|it| *it += count);
-        self.all.add(count);
+        self.add_to_all(count);
+    }
+
+    fn add_to_all(&self, count: i64) {
+        self.all.fetch_add(count, Ordering::Relaxed);
     }
 }
 
@@ -93,6 +103,37 @@ impl EarlierRequests {
     /// Whether no later request is in flight.
     pub fn are_alone(&self) -> bool {
         self.0.later.lock()[self.1] == 0
+    }
+}
+
+impl InFlightGauge {
+    pub(crate) fn new() -> prometheus::Result<Self> {
+        let gauge = IntGauge::new("helios_requests_in_flight", "Requests not yet answered")?;
+        Ok(Self { servers: Arc::default(), gauge })
+    }
+
+    /// The number of requests in flight.
+    pub fn get(&self) -> i64 {
+        self.servers.lock().iter().filter_map(Weak::upgrade).map(|all| all.load(Ordering::Relaxed)).sum()
+    }
+
+    /// Begins the count of a new server.
+    pub(crate) fn add_server(&self) -> Arc<RequestsInFlight> {
+        let (requests, mut servers) = (Arc::<RequestsInFlight>::default(), self.servers.lock());
+        servers.retain(|all| all.strong_count() > 0);
+        servers.push(Arc::downgrade(&requests.all));
+        requests
+    }
+}
+
+impl Collector for InFlightGauge {
+    fn desc(&self) -> Vec<&Desc> {
+        self.gauge.desc()
+    }
+
+    fn collect(&self) -> Vec<MetricFamily> {
+        self.gauge.set(self.get());
+        self.gauge.collect()
     }
 }
 
@@ -110,11 +151,22 @@ impl Drop for EarlierRequests {
 
 #[cfg(test)]
 mod tests {
-    use crate::ConnectionMetrics;
+    use super::*;
+
+    #[test]
+    fn a_server_counts_its_own_requests_and_the_metric_those_of_all() {
+        let gauge = InFlightGauge::new().unwrap();
+        let blocked = gauge.add_server().track();
+        let next = gauge.add_server();
+        let _running = next.track();
+        assert_eq!((next.get(), gauge.get()), (1, 2));
+        drop(blocked);
+        assert_eq!((next.get(), gauge.get()), (1, 1));
+    }
 
     #[test]
     fn a_mark_waits_only_for_earlier_requests_and_can_be_set_again() {
-        let requests = ConnectionMetrics::default().in_flight;
+        let requests = Arc::<RequestsInFlight>::default();
         for _ in 0..2 {
             let early = requests.track();
             let earlier = requests.mark();

@@ -25,7 +25,7 @@ impl InFlightRequest {
         if !session.requests.add(bytes, options.requests_max, options.requests_bytes_max.0) {
             return None;
         }
-        let start = session.shared.connection_metrics.in_flight.begin();
+        let start = session.shared.in_flight.begin();
         Some(Self { session: Arc::clone(session), bytes, start })
     }
 }
@@ -33,7 +33,7 @@ impl InFlightRequest {
 impl Drop for InFlightRequest {
     fn drop(&mut self) {
         self.session.requests.remove(self.bytes);
-        self.session.shared.connection_metrics.in_flight.end(self.start);
+        self.session.shared.in_flight.end(self.start);
     }
 }
 

@@ -22,6 +22,7 @@ use super::metrics::SessionMetrics;
 use super::options::ConnectionOptions;
 use super::proxy_table::ProxyTable;
 use super::recovery::{SessionJournal, SessionStorage, StateProvider};
+use super::requests_in_flight::RequestsInFlight;
 use super::resume_timeouts::ResumeTimeouts;
 use super::session::{DisconnectedUsage, Session, SessionOptions, publish};
 use crate::dispatch::{BoxFuture, MethodError, PublishResult, Registry};
@@ -45,6 +46,8 @@ pub struct ServerState {
     pub connection_metrics: Arc<ConnectionMetrics>,
     /// The metrics of sessions.
     pub session_metrics: Arc<SessionMetrics>,
+    /// The requests for which a drain of this server waits.
+    pub in_flight: Arc<RequestsInFlight>,
     pub(super) account_sessions: AccountSessions,
     pub(super) journal: SessionJournal,
     pub(super) table: RwLock<SessionTable>,
@@ -125,6 +128,7 @@ impl ServerState {
         Self {
             connection_metrics: deps.metrics.group(),
             session_metrics: deps.metrics.group(),
+            in_flight: deps.metrics.group::<ConnectionMetrics>().in_flight.add_server(),
             account_sessions: AccountSessions::default(),
             disconnected: DisconnectedUsage::new(&deps.session_options),
             missed_messages: MessagePool::default(),

@@ -88,7 +88,7 @@ impl ReadReplica {
         let mut unserved = RegistryBuilder::new(config.methods.clone(), Arc::default());
         methods::add_http_hooks(&mut unserved, &mut hooks, &config.hooks, &clock)?;
         let accounts = config.auth.enabled.then(|| Accounts::read_only(store, tokens, &config.auth));
-        // The gauges of the node belong to the leader's server, whose drain would wait for reads.
+        // The gauges of the node belong to the leader's server.
         let gauges = Metrics::new();
         let hub = HubDeps {
             clock: clock.clone(),
@@ -113,6 +113,7 @@ impl ReadReplica {
             leadership: None,
         });
         (state.connection_metrics, state.session_metrics) = (gauges.group(), gauges.group());
+        state.in_flight = Arc::default();
         Ok(state)
     }
 

@@ -96,7 +96,7 @@ impl RunningServer {
     /// wait with them. Then it ends the keep-alive connections of HTTP, which would go on leading
     /// to this server.
     pub(in crate::app) fn finish_earlier_work(&mut self) -> impl Future + use<> {
-        let in_flight = &self.gateway.shared.connection_metrics.in_flight;
+        let in_flight = &self.gateway.shared.in_flight;
         info!(requests = in_flight.get(), "preparing to hand over");
         let earlier = Arc::clone(self.earlier_requests.insert(Arc::new(in_flight.mark())));
         let (queue, replicator) = (self.domain.queue.clone(), self.domain.topic_replicator.clone());
@@ -192,7 +192,7 @@ impl RunningServer {
         if !self.gateway.socket_io.as_ref().is_some_and(socket_io::SocketIo::has_polling_clients) {
             return false;
         }
-        let in_flight = &self.gateway.shared.connection_metrics.in_flight;
+        let in_flight = &self.gateway.shared.in_flight;
         let calm = wait_until(Duration::MAX, || in_flight.get() <= 0);
         tokio::time::timeout(NOTICE_PERIOD, calm).await.is_err()
     }

@@ -303,7 +303,7 @@ impl RunningServer {
             queue.drain();
         }
         self.workers.stop().await;
-        if self.gateway.shared.connection_metrics.in_flight.get() > 0 {
+        if self.gateway.shared.in_flight.get() > 0 {
             // Unfinished requests may still commit publications.
             self.gateway.shared.hub.forward_durable_gap();
         }

@@ -167,7 +167,7 @@ impl Session {
     pub(super) fn next_sequencer(&self, link: &Arc<Link>) -> RequestSequencer {
         let mut state = self.state.lock();
         let previous = state.backlog.take();
-        let next = previous.map_or_else(RequestSequencer::default, |it| RequestSequencer::after(it, link));
+        let next = RequestSequencer::new(previous, link, &self.shared.in_flight);
         state.backlog = Some(next.backlog());
         next
     }

@@ -54,6 +54,19 @@ fn a_long_pipeline_is_no_deadlock() {
 }
 
 #[test]
+fn short_responses_behind_a_write_are_made_as_the_client_reads_them() {
+    let (server, address) = server(0);
+    let megabyte = format!("ECHO {}\r\n", "x".repeat(1_000)).repeat(1_000);
+    let mut stream = blocked(address, &large_echoes(1));
+    // Otherwise the kernel may grow it to tens of megabytes.
+    socket2::SockRef::from(&stream).set_recv_buffer_size(1 << 20).unwrap();
+    stream.write_all(format!("INCR megabytes\r\n{megabyte}").repeat(60).as_bytes()).unwrap();
+    stream.read_exact(&mut vec![0; large().len() + 1]).unwrap();
+    let executed = String::from_utf8(server.store().view().value(b"megabytes").unwrap().as_bytes().into());
+    assert!(executed.as_ref().unwrap().parse::<u8>().unwrap() < 30, "{executed:?}");
+}
+
+#[test]
 fn a_subscriber_gets_its_messages_within_its_pipeline() {
     let (_server, address) = server(0);
     let mut stream = blocked(&address, &[b"HELLO 3\r\nSUBSCRIBE news\r\n", &*large_echoes(1)].concat());

@@ -26,6 +26,9 @@ const READS_MAX: usize = 16;
 /// Responses above this size are sent before more requests are processed.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
+/// The requests for which an empty batch keeps room.
+const IDLE_REQUESTS: usize = 256;
+
 /// Requests whose responses are not sent yet.
 #[derive(Debug)]
 pub(super) struct ResponseBatch {
@@ -42,6 +45,8 @@ pub(super) struct ResponseBatch {
     /// How much room the work takes in the store's queue.
     weight: usize,
     slots: Vec<Slot>,
+    /// The memory of the responses that wait in slots.
+    ready_bytes: usize,
     to_publish: PublishBatch,
     /// Whether the version of the store includes every write before these requests.
     pub(super) confirmed: bool,
@@ -74,6 +79,7 @@ impl ResponseBatch {
             written_bytes: 0,
             weight: 0,
             slots: Vec::new(),
+            ready_bytes: 0,
             to_publish: PublishBatch::default(),
             confirmed: false,
             local: false,
@@ -108,7 +114,7 @@ impl ResponseBatch {
     pub(super) fn is_full(&self) -> bool {
         self.weight >= WORK_MAX
             || self.reads >= READS_MAX
-            || self.answers.bytes.len() >= ANSWER_BYTES_MAX
+            || self.answers.bytes.len() + self.ready_bytes >= ANSWER_BYTES_MAX
             || self.to_publish.is_full()
     }
 
@@ -132,7 +138,7 @@ impl ResponseBatch {
         } else {
             let mut answers = ResponseBuffer::new(self.answers.resp3);
             write(&mut answers);
-            self.weight = self.weight.saturating_add(answers.bytes.len() / WEIGHT_BYTES);
+            self.ready_bytes += size_of::<Slot>() + answers.bytes.len();
             self.slots.push(Slot::Ready { command, bytes: answers.bytes });
         }
     }
@@ -240,7 +246,7 @@ impl ResponseBatch {
         if !self.work.is_empty() {
             let (store, work) = (&self.port.store, std::mem::take(&mut self.work));
             let is_light = self.weight <= COMBINED_WORK_MAX;
-            (self.weight, self.reads, self.written_bytes) = (0, 0, 0);
+            (self.weight, self.reads, self.written_bytes, self.ready_bytes) = (0, 0, 0, 0);
             let done = if is_light { store.run_combined(work).await } else { store.run_all(work).await };
             match done {
                 Ok(done) => self.write_responses(done.into_iter().map(Ok)),
@@ -255,6 +261,8 @@ impl ResponseBatch {
             self.port.count(&self.answered, self.began.elapsed());
             self.report();
             self.answered.clear();
+            self.answered.shrink_to(IDLE_REQUESTS);
+            self.slots.shrink_to(IDLE_REQUESTS);
         }
     }
 

@@ -10,7 +10,7 @@ use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, ask, wait_for};
 use crate::wait::PATIENCE;
 
 /// Creates a value of 16 MiB.
-const LARGE: &str = "SETRANGE large 16777215 x\r\n";
+pub(crate) const LARGE: &str = "SETRANGE large 16777215 x\r\n";
 
 fn start() -> (TestServer, String) {
     let server = TestServer::start_with(
@@ -21,7 +21,7 @@ fn start() -> (TestServer, String) {
     (server, address)
 }
 
-fn send(address: &str, requests: &str) -> BufReader<TcpStream> {
+pub(crate) fn send(address: &str, requests: &str) -> BufReader<TcpStream> {
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
     stream.write_all(requests.as_bytes()).unwrap();
@@ -29,7 +29,7 @@ fn send(address: &str, requests: &str) -> BufReader<TcpStream> {
 }
 
 /// The first line of the next response. The content of a bulk string is skipped.
-fn response(stream: &mut BufReader<TcpStream>) -> String {
+pub(crate) fn response(stream: &mut BufReader<TcpStream>) -> String {
     let mut line = String::new();
     assert!(stream.read_line(&mut line).unwrap() > 0, "the connection has ended");
     if let Some(Ok(bytes)) = line.trim_end().strip_prefix('$').map(str::parse::<u64>) {

@@ -40,7 +40,7 @@ pub(crate) struct Member {
     pub(crate) environment: Vec<(&'static str, String)>,
     /// The program that runs it, with its arguments, if there is one.
     pub(crate) launcher: Vec<String>,
-    child: Option<Child>,
+    pub(crate) child: Option<Child>,
 }
 
 pub(crate) struct Cluster {

@@ -18,6 +18,7 @@ mod accounts_takeovers;
 mod api;
 mod atlas_bombs;
 mod atlas_doors;
+mod atlas_eviction;
 mod atlas_lines;
 mod atlas_pipelines;
 mod atlas_port;

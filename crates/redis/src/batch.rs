@@ -42,6 +42,8 @@ pub(super) struct ResponseBatch {
     reads: usize,
     /// Bytes that the writes may leave in their keys: a read behind them may return as many.
     written_bytes: usize,
+    /// Bytes of the existing values that the work reads or copies.
+    read_bytes: usize,
     /// How much room the work takes in the store's queue.
     weight: usize,
     slots: Vec<Slot>,
@@ -77,6 +79,7 @@ impl ResponseBatch {
             work: Vec::new(),
             reads: 0,
             written_bytes: 0,
+            read_bytes: 0,
             weight: 0,
             slots: Vec::new(),
             ready_bytes: 0,
@@ -106,6 +109,8 @@ impl ResponseBatch {
         if !self.confirmed && !self.local {
             self.port.store.linearize().await?;
             self.confirmed = true;
+            // The reads of all connections go on at once.
+            self.port.memory.wait_for_evictions().await;
         }
         Ok(())
     }
@@ -196,7 +201,7 @@ impl ResponseBatch {
     /// Counts what a read behind the queued work may return: an existing value, or what was just
     /// written.
     pub(super) fn weigh_read(&mut self, command: usize, args: Args<'_>) {
-        let bytes = self.value_bytes(COMMANDS[command].keys(args)).saturating_add(self.written_bytes);
+        let bytes = self.count_values(command, args).saturating_add(self.written_bytes);
         self.weight = self.weight.saturating_add(bytes / WEIGHT_BYTES);
     }
 
@@ -205,15 +210,18 @@ impl ResponseBatch {
     pub(super) fn weigh_write(&mut self, command: usize, args: Args<'_>, planned: &PlannedWork) {
         self.written_bytes = self.written_bytes.saturating_add(args.from(1).map(<[u8]>::len).sum());
         if planned.copies_value() {
-            let bytes = self.value_bytes(COMMANDS[command].keys(args)).saturating_add(planned.gap);
+            let bytes = self.count_values(command, args).saturating_add(planned.gap);
             self.written_bytes = self.written_bytes.saturating_add(bytes);
             self.weight = self.weight.saturating_add(self.written_bytes / WEIGHT_BYTES);
         }
     }
 
-    fn value_bytes<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) -> usize {
+    /// Adds the size of the values that a command names to `read_bytes`, and returns it.
+    fn count_values(&mut self, command: usize, args: Args<'_>) -> usize {
         let view = self.port.store.view();
-        keys.filter_map(|key| view.value(key)).map(Value::len).sum()
+        let bytes = COMMANDS[command].keys(args).filter_map(|key| view.value(key)).map(Value::len).sum();
+        self.read_bytes = self.read_bytes.saturating_add(bytes);
+        bytes
     }
 
     /// Lets no further request join the batch, after one that may take the store long.
@@ -245,9 +253,13 @@ impl ResponseBatch {
         }
         if !self.work.is_empty() {
             let (store, work) = (&self.port.store, std::mem::take(&mut self.work));
+            let unknown = if self.reads > 0 { ANSWER_BYTES_MAX } else { 0 };
+            let results = std::mem::take(&mut self.read_bytes).max(unknown);
+            let _room = self.port.memory.reserve_results(results).await;
             let is_light = self.weight <= COMBINED_WORK_MAX;
             (self.weight, self.reads, self.written_bytes, self.ready_bytes) = (0, 0, 0, 0);
             let done = if is_light { store.run_combined(work).await } else { store.run_all(work).await };
+            self.port.memory.wait_for_evictions().await;
             match done {
                 Ok(done) => self.write_responses(done.into_iter().map(Ok)),
                 Err(error) => self.write_responses(std::iter::repeat_with(|| Err(error.clone()))),

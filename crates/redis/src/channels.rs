@@ -1,7 +1,9 @@
 //! Publish/subscribe: channels, patterns, and what waits for each subscriber.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use foldhash::fast::RandomState;
 use parking_lot::{Mutex, RwLock};
@@ -27,6 +29,8 @@ const MESSAGE_BYTES: usize = 64;
 pub struct Channels {
     names: RwLock<Subscribers>,
     patterns: RwLock<Subscribers>,
+    /// The size of all messages that subscribers wait for.
+    message_bytes: Arc<AtomicUsize>,
 }
 
 type Subscribers = HashMap<Arc<[u8]>, BTreeMap<u64, Arc<Inbox>>, RandomState>;
@@ -36,6 +40,8 @@ type Subscribers = HashMap<Arc<[u8]>, BTreeMap<u64, Arc<Inbox>>, RandomState>;
 pub(super) struct ChannelMessage {
     pub(super) channel: Box<[u8]>,
     pub(super) data: Box<[u8]>,
+    /// The sum in which it counts until it is dropped.
+    counted_in: Arc<AtomicUsize>,
 }
 
 /// A message for one subscriber, with the pattern that it has come by.
@@ -54,6 +60,8 @@ pub(super) struct Inbox {
 struct Waiting {
     messages: VecDeque<ReceivedMessage>,
     bytes: usize,
+    /// Whether a message was dropped, so that no later one may be delivered.
+    is_discarded: bool,
 }
 
 /// Whether a subscription is to a channel, or to all that match a pattern.
@@ -66,7 +74,7 @@ pub(super) enum Subscribed {
 impl Channels {
     /// Delivers a message. Returns how many subscriptions get it.
     pub fn deliver(&self, channel: &[u8], data: &[u8]) -> usize {
-        let message = Arc::new(ChannelMessage { channel: channel.into(), data: data.into() });
+        let message = LazyCell::new(|| ChannelMessage::new(channel, data, &self.message_bytes));
         let mut receivers = 0;
         if let Some(subscribers) = self.names.read().get(channel) {
             receivers += subscribers.len();
@@ -79,6 +87,11 @@ impl Channels {
             }
         }
         receivers
+    }
+
+    /// The size of all messages that subscribers wait for. Each counts once.
+    pub(super) fn message_bytes(&self) -> usize {
+        self.message_bytes.load(Ordering::Relaxed)
     }
 
     fn table(&self, kind: Subscribed) -> &RwLock<Subscribers> {
@@ -126,43 +139,89 @@ impl Channels {
     }
 }
 
+impl ChannelMessage {
+    fn new(channel: &[u8], data: &[u8], sum: &Arc<AtomicUsize>) -> Arc<Self> {
+        let message = Self { channel: channel.into(), data: data.into(), counted_in: Arc::clone(sum) };
+        sum.fetch_add(message.bytes(), Ordering::Relaxed);
+        Arc::new(message)
+    }
+
+    fn bytes(&self) -> usize {
+        self.channel.len() + self.data.len() + MESSAGE_BYTES
+    }
+}
+
+impl Drop for ChannelMessage {
+    fn drop(&mut self) {
+        self.counted_in.fetch_sub(self.bytes(), Ordering::Relaxed);
+    }
+}
+
 impl Inbox {
     pub(super) fn new(closing: CancellationToken) -> Self {
         Self { waiting: Mutex::default(), changed: Notify::new(), closing }
     }
 
     fn add(&self, pattern: Option<&Arc<[u8]>>, message: &Arc<ChannelMessage>) {
-        let mut waiting = self.waiting.lock();
-        let pattern_bytes = pattern.map_or(0, |pattern| pattern.len());
-        waiting.bytes += pattern_bytes + message.channel.len() + message.data.len() + MESSAGE_BYTES;
-        if waiting.bytes > WAITING_BYTES_MAX {
-            waiting.messages = VecDeque::new();
-            return self.closing.cancel();
+        let (received, mut waiting) = ((pattern.cloned(), Arc::clone(message)), self.waiting.lock());
+        if waiting.is_discarded || waiting.bytes + received_bytes(&received) > WAITING_BYTES_MAX {
+            drop(waiting);
+            return self.discard();
         }
-        waiting.messages.push_back((pattern.cloned(), Arc::clone(message)));
+        waiting.bytes += received_bytes(&received);
+        waiting.messages.push_back(received);
         drop(waiting);
         self.changed.notify_one();
     }
 
-    /// Waits for messages, and takes them all.
-    pub(super) async fn next(&self) -> VecDeque<ReceivedMessage> {
-        loop {
-            {
-                let mut waiting = self.waiting.lock();
-                if !waiting.messages.is_empty() {
-                    waiting.bytes = 0;
-                    return std::mem::take(&mut waiting.messages);
-                }
-            }
+    /// Drops its messages and all later ones, and ends the connection.
+    pub(super) fn discard(&self) {
+        *self.waiting.lock() = Waiting { is_discarded: true, ..Waiting::default() };
+        self.closing.cancel();
+    }
+
+    /// The size of its messages.
+    pub(super) fn waiting_bytes(&self) -> usize {
+        self.waiting.lock().bytes
+    }
+
+    /// The memory of the queue itself.
+    pub(super) fn queue_bytes(&self) -> usize {
+        self.waiting.lock().messages.capacity() * size_of::<ReceivedMessage>()
+    }
+
+    /// Completes once it has more than `bytes` of messages. Only one caller at a time may wait.
+    pub(super) async fn has_more_than(&self, bytes: usize) {
+        while self.waiting_bytes() <= bytes {
             self.changed.notified().await;
         }
     }
+
+    /// Takes the oldest messages, until they have `bytes` or none is left.
+    pub(super) fn take(&self, bytes: usize) -> VecDeque<ReceivedMessage> {
+        let mut waiting = self.waiting.lock();
+        let left = waiting.bytes.saturating_sub(bytes);
+        if left == 0 {
+            waiting.bytes = 0;
+            return std::mem::take(&mut waiting.messages);
+        }
+        let mut taken = VecDeque::new();
+        while waiting.bytes > left
+            && let Some(received) = waiting.messages.pop_front()
+        {
+            waiting.bytes -= received_bytes(&received);
+            taken.push_back(received);
+        }
+        taken
+    }
+}
+
+fn received_bytes((pattern, message): &ReceivedMessage) -> usize {
+    pattern.as_ref().map_or(0, |pattern| pattern.len()) + message.bytes()
 }
 
 #[cfg(test)]
 mod tests {
-    use futures_util::FutureExt;
-
     use super::*;
 
     #[test]
@@ -175,14 +234,15 @@ mod tests {
             (channels.deliver(b"a", b"x"), channels.deliver(b"b", b"x"), channels.deliver(b"c", b"x")),
             (2, 1, 0)
         );
-        let read = inbox.next().now_or_never().unwrap();
-        assert_eq!(read.iter().filter(|(pattern, _)| pattern.is_some()).count(), 2);
-        assert!(inbox.next().now_or_never().is_none() && !closing.is_cancelled());
+        assert_eq!(channels.message_bytes(), 2 * (2 + MESSAGE_BYTES), "each counts once");
+        let have_patterns = |bytes| Vec::from_iter(inbox.take(bytes).iter().map(|it| it.0.is_some()));
+        assert_eq!([1, usize::MAX, 1].map(have_patterns), [vec![false], vec![true, true], vec![]]);
+        assert!(channels.message_bytes() == 0 && !closing.is_cancelled());
         let long = vec![0; 1 << 20];
         for _ in 0..=WAITING_BYTES_MAX / long.len() {
             channels.deliver(b"a", &long);
         }
-        assert!(closing.is_cancelled());
+        assert!(closing.is_cancelled() && channels.message_bytes() == 0);
         channels.unsubscribe(Subscribed::Channel, b"a", 1);
         assert_eq!((channels.subscribers(b"a"), channels.names(b"*").len()), (0, 0));
     }

@@ -18,7 +18,7 @@ impl RedisSession {
     ) -> bool {
         // The commands before it were authorized, and must not wait with it.
         batch.finish().await;
-        if !self.port.client_list.wait(writes, self.closing_token()).await {
+        if !self.is_unpaused(writes, batch).await {
             self.closing = true;
             return false;
         }
@@ -27,6 +27,19 @@ impl RedisSession {
             self.refuse(command, NOAUTH, batch);
         }
         self.authenticated
+    }
+
+    /// Waits while clients are paused. Returns `false` if the connection has to close instead.
+    pub(super) async fn is_unpaused(&self, writes: bool, batch: &mut ResponseBatch) -> bool {
+        tokio::select! {
+            biased;
+            may_run = self.port.client_list.wait(writes, self.closing_token()) => may_run,
+            _ = self.evicted_while_blocked(batch.answers.bytes.len()) => {
+                // It would keep its memory while it sends them.
+                batch.answers.bytes.clear();
+                false
+            }
+        }
     }
 
     /// CLIENT SETNAME | GETNAME | ID | INFO | LIST | KILL | PAUSE | UNPAUSE; SETINFO is accepted

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
-use futures_util::FutureExt;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::batch::ResponseBatch;
 use super::commands::{COMMANDS, CommandKind};
+use super::eviction::UNCOUNTED_BYTES;
 use super::pending_logins::PendingLogin;
 use super::port::PortState;
 use super::prefetch::Prefetcher;
@@ -120,8 +120,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
     /// were read ahead: those are newer than what the batch has confirmed.
     async fn answer_received(&mut self) -> io::Result<()> {
         self.batch.begin();
-        let mut slice = TimeSlice::begin();
-        while self.work(&mut slice).await {
+        let (mut slice, mut request) = (TimeSlice::begin(), 1);
+        while self.work(&mut slice, &mut request).await {
             self.send().await?;
             if self.has_read_ahead {
                 break;
@@ -134,8 +134,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
     /// Reads more bytes. Returns `false` if there are none, or the connection has to close.
     async fn receive(&mut self) -> io::Result<bool> {
         // `capacity` would count only what lies behind the last request.
-        if self.buffer.is_empty() && self.buffer.try_reclaim(IDLE_BYTES + 1) {
-            self.buffer = BytesMut::new();
+        if self.buffer.is_empty() {
+            self.session.request_bytes = 0;
+            if self.buffer.try_reclaim(IDLE_BYTES + 1) {
+                self.buffer = BytesMut::new();
+            }
         }
         self.buffer.reserve(IDLE_BYTES / 2);
         let limit = self.read_timeout();
@@ -146,10 +149,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             }
         });
         while !self.has_read_ahead && !self.closing.is_cancelled() {
-            let answers = &mut self.batch.answers;
+            self.measure_requests();
             let messages = async {
                 match &self.session.subscriptions {
-                    Some(all) => drop(tokio::time::timeout(LOOK, all.receive(answers)).await),
+                    Some(all) => drop(tokio::time::timeout(LOOK, all.inbox.has_more_than(0)).await),
                     None => std::future::pending().await,
                 }
             };
@@ -157,12 +160,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
                 () = self.closing.cancelled() => {}
                 read = self.stream.read_buf(&mut self.buffer) => return Ok(read? > 0),
                 () = messages => {
-                    self.session.recheck_permission();
+                    self.port.memory.wait_for_evictions().await;
+                    self.add_messages();
                     if !self.session.authenticated || self.port.has_moved() {
                         return Ok(false);
                     }
                     self.send().await?;
                 }
+                error = self.session.evicted(0) => return Err(error),
                 () = &mut timeout => {
                     self.refused("idle");
                     return Ok(false);
@@ -187,11 +192,22 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
     }
 
     /// Processes the received requests. Returns `true` if more are left once the responses are
-    /// sent.
-    async fn work(&mut self, slice: &mut TimeSlice) -> bool {
-        let (mut more, mut requests) = (true, 0_usize);
+    /// sent. `request` is the number of the next one.
+    async fn work(&mut self, slice: &mut TimeSlice, request: &mut usize) -> bool {
+        let mut more = true;
         self.has_read_ahead = false;
+        self.port.memory.wait_for_evictions().await;
         while more && !self.session.closing && !self.batch.is_full() {
+            if request.is_multiple_of(REQUESTS_PER_CLOCK_READ) && slice.is_used() {
+                // A port that closes does not wait long for the rest of an expensive pipeline.
+                self.session.closing = self.closing.is_cancelled() && !self.port.drain.is_running();
+                // Responses count for the memory limit only once they are being sent.
+                let sends_first = self.batch.is_idle() && self.batch.answers.bytes.len() > UNCOUNTED_BYTES;
+                if self.session.closing || sends_first {
+                    break;
+                }
+                slice.yield_if_used().await;
+            }
             more = match self.protocol() {
                 Some(Protocol::Redis) => self.request().await,
                 Some(Protocol::Lines) => self.line().await,
@@ -206,12 +222,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             if self.session.authenticated {
                 self.pending_login = None;
             }
-            requests += 1;
-            if requests.is_multiple_of(REQUESTS_PER_CLOCK_READ) && slice.is_used() {
-                // A port that closes does not wait long for the rest of an expensive pipeline.
-                self.session.closing |= self.closing.is_cancelled() && !self.port.drain.is_running();
-                slice.yield_if_used().await;
-            }
+            *request += 1;
         }
         self.batch.finish().await;
         // The client has the error of what was not executed. Its next connection leads to the
@@ -227,7 +238,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
     fn add_messages(&mut self) {
         self.session.recheck_permission();
         if let Some(all) = &self.session.subscriptions {
-            all.receive(&mut self.batch.answers).now_or_never();
+            all.write_messages(&mut self.batch.answers);
         }
     }
 
@@ -285,6 +296,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
                 false
             }
         }
+    }
+
+    /// Updates [`RedisSession::request_bytes`].
+    pub(super) fn measure_requests(&mut self) {
+        let bytes = self.buffer.capacity() + self.progress.memory_bytes();
+        self.session.request_bytes = self.session.request_bytes.max(bytes);
     }
 
     pub(super) fn refused(&self, reason: &str) {

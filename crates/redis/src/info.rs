@@ -58,7 +58,14 @@ fn sections(context: &ReadContext<'_>) -> Vec<(&'static str, Vec<String>)> {
                 line("maxclients", &port.options.connections_max),
             ],
         ),
-        ("Memory", vec![line("used_memory", &view.bytes()), line("used_memory_dataset", &view.bytes())]),
+        (
+            "Memory",
+            vec![
+                line("used_memory", &view.bytes()),
+                line("used_memory_dataset", &view.bytes()),
+                line("mem_clients_normal", &port.memory.used()),
+            ],
+        ),
         (
             "Persistence",
             vec![
@@ -79,6 +86,7 @@ fn sections(context: &ReadContext<'_>) -> Vec<(&'static str, Vec<String>)> {
                 line("total_connections_received", &port.accepted.load(Ordering::Relaxed)),
                 line("total_commands_processed", &port.commands.load(Ordering::Relaxed)),
                 line("expired_keys", &atlas.expired_keys.get()),
+                line("evicted_clients", &port.memory.evictions.get()),
                 line("revision", &view.revision()),
             ],
         ),

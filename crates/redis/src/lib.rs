@@ -15,6 +15,7 @@ mod commands;
 mod connection;
 mod cursors;
 mod draining;
+mod eviction;
 mod glob;
 mod http;
 mod info;

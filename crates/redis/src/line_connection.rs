@@ -38,7 +38,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         if let Some(text) = size_problem(&self.buffer[..end], limit) {
             self.refused("line");
             self.batch.answer(COMMANDS.len(), |to| lines::error(&text, &mut to.bytes));
-        } else if self.port.client_list.wait(true, &self.closing).await {
+        } else if self.session.is_unpaused(true, &mut self.batch).await {
             self.execute_line(end).await;
         } else {
             self.session.closing = true;

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::notifications::KeyspaceEvents;
-use base::{DurationOption, Secret};
+use base::{ByteSize, DurationOption, Secret};
 use listener::{ListenError, ListeningSocket, TlsOptions};
 
 /// The TCP port of the store, for Redis clients and JSON lines.
@@ -34,6 +34,10 @@ pub struct AtlasOptions {
     /// Maximum number of connections. More are refused, unless one that has not logged in makes
     /// room.
     pub connections_max: usize,
+    /// Maximum memory of all connections that hold over 32 KiB, like maxmemory-clients of Redis.
+    /// Above it, the largest ones are closed, after those that have not logged in. 0B is an eighth
+    /// of the memory of the machine or its container.
+    pub connections_memory_max: ByteSize,
     /// Idle timeout of a connection; 0s is no limit.
     pub idle_timeout: DurationOption,
     /// How long a connection may take to authenticate; 0s is no limit.
@@ -52,6 +56,7 @@ impl Default for AtlasOptions {
             notify_keyspace_events: String::new(),
             workers: 0,
             connections_max: 10_000,
+            connections_memory_max: ByteSize(0),
             idle_timeout: DurationOption::secs(0),
             login_timeout: DurationOption::secs(10),
             tls: TlsOptions::default(),

@@ -14,6 +14,7 @@ use super::client_list::ClientList;
 use super::commands::COMMANDS;
 use super::cursors::Cursors;
 use super::draining::DrainDeadline;
+use super::eviction::ClientMemory;
 use super::notifications::{KeyspaceEvents, Notifications};
 use super::options::AtlasOptions;
 use super::pending_logins::PendingLogins;
@@ -53,6 +54,7 @@ pub(super) struct PortState {
     /// Whether a snapshot is being written in the background.
     saving: AtomicBool,
     pub(super) clients: AtomicUsize,
+    pub(super) memory: ClientMemory,
     /// The connections that may still execute requests.
     pub(super) executing: TaskTracker,
     pub(super) drain: DrainDeadline,
@@ -127,10 +129,14 @@ impl PortState {
                 duration: atlas.command_duration.with_label_values(&[name]),
             });
         let metrics = metrics.collect();
+        let limit = telemetry::limit_or_share(options.connections_memory_max, 8);
+        let memory =
+            ClientMemory::new(limit, &channels, atlas.connections_refused.with_label_values(&["memory"]));
         Arc::new(Self {
             store,
             accounts: accounts.filter(|_| options.accounts),
             pending_logins: PendingLogins::new(&options),
+            memory,
             options,
             keyspace,
             relay,

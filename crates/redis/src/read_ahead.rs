@@ -30,7 +30,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         if !self.write_until_cut(&mut rest).await? {
             // The rest of its pipeline is not executed: each response would get this time again.
             (self.session.closing, self.executing) = (true, None);
-            tokio::time::timeout(GRACE, write_discarding(&mut self.stream, rest)).await??;
+            tokio::select! {
+                biased;
+                sent = tokio::time::timeout(GRACE, write_discarding(&mut self.stream, rest)) => sent??,
+                error = self.session.evicted_while_blocked(answers.len()) => return Err(error),
+            }
         }
         self.has_read_ahead |= self.buffer.len() > received;
         self.response_bytes += answers.len();
@@ -42,9 +46,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
 
     /// Writes the `rest` of the responses. Returns `false` if the port closes before that is done.
     async fn write_until_cut(&mut self, rest: &mut &[u8]) -> io::Result<bool> {
+        let response_bytes = rest.len();
         loop {
             let (limit, authenticated) = (self.timeout(), self.session.authenticated);
             let before = (self.buffer.len(), rest.len());
+            self.measure_requests();
             let has_room = |buffer: &BytesMut| {
                 authenticated && buffer.len() < AUTHENTICATED_LIMITS.bytes && !self.closing.is_cancelled()
             };
@@ -55,8 +61,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             tokio::select! {
                 biased;
                 sent = write_reading_ahead(&mut self.stream, rest, &mut self.buffer, has_room) => {
-                    return sent.map(|()| true);
+                    if sent? {
+                        return Ok(true);
+                    }
+                    continue;
                 }
+                error = self.session.evicted_while_blocked(response_bytes) => return Err(error),
                 () = cut => return Ok(false),
                 () = tokio::time::sleep(limit.unwrap_or(DEADLOCK)) => {}
             }
@@ -82,21 +92,25 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
 }
 
 /// Writes and flushes `responses`. While that blocks, it reads into `requests` as long as
-/// `has_room` allows. The end of the input, or its failure, is left to the next read.
+/// `has_room` allows. The end of the input, or its failure, is left to the next read. Returns
+/// `false` if it ends early because `requests` has taken more memory, which has to be counted.
 async fn write_reading_ahead(
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
     responses: &mut &[u8],
     requests: &mut BytesMut,
     has_room: impl Fn(&BytesMut) -> bool,
-) -> io::Result<()> {
-    let mut is_open = true;
+) -> io::Result<bool> {
+    let (mut is_open, capacity) = (true, requests.capacity());
     poll_fn(|cx| {
         let written = poll_write_all(cx, stream, responses);
         while written.is_pending() && is_open && has_room(requests) {
             requests.reserve(READ_BYTES);
+            if requests.capacity() > capacity {
+                return Poll::Ready(Ok(false));
+            }
             is_open = matches!(ready!(pin!(stream.read_buf(requests)).poll(cx)), Ok(1..));
         }
-        written
+        written.map_ok(|()| true)
     })
     .await
 }
@@ -160,7 +174,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn it_reads_no_more_than_there_is_room_for() {
-        let ((mut server, mut client), mut requests) = (duplex(10), BytesMut::new());
+        let ((mut server, mut client), mut requests) = (duplex(10), BytesMut::with_capacity(2 * READ_BYTES));
         tokio::spawn(async move { client.write_all(&[0; 1_000]).await });
         let responses = &mut &[0; 11][..];
         let write = write_reading_ahead(&mut server, responses, &mut requests, |it| it.len() < 100);

@@ -125,6 +125,11 @@ impl ParseProgress {
         &self.ranges
     }
 
+    /// The memory of the list of arguments.
+    pub(super) fn memory_bytes(&self) -> usize {
+        size_of_val(&self.ranges[..])
+    }
+
     /// Resets the state for the next request.
     pub(super) fn restart(&mut self) {
         self.ranges.clear();

@@ -44,6 +44,8 @@ pub(super) struct RedisSession {
     pub(super) speaks_redis: bool,
     pub(super) transaction: Option<QueuedTransaction>,
     pub(super) watched: Vec<Check>,
+    /// The peak memory of its requests since none was left: processed ones keep theirs.
+    pub(super) request_bytes: usize,
     /// The last command, by its place in the table.
     last_command: Option<usize>,
 }
@@ -67,6 +69,7 @@ impl RedisSession {
             speaks_redis: false,
             transaction: None,
             watched: Vec::new(),
+            request_bytes: 0,
             last_command: None,
         }
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use tokio_util::sync::CancellationToken;
 
@@ -9,6 +10,7 @@ use super::answer::ResponseBuffer;
 use super::batch::ResponseBatch;
 use super::channels::{Inbox, NAME_BYTES_MAX, PATTERNS_MAX, ReceivedMessage, Subscribed};
 use super::commands::{ReadContext, SessionCommand};
+use super::eviction::UNCOUNTED_BYTES;
 use super::port::PortState;
 use super::request::Args;
 use super::session::RedisSession;
@@ -16,12 +18,15 @@ use super::session::RedisSession;
 /// The most channels and patterns of a connection.
 const SUBSCRIPTIONS_MAX: usize = 10_000;
 
+/// The approximate memory of a subscription: its name, and its place in the table of all.
+const SUBSCRIPTION_BYTES: usize = 512;
+
 /// The subscriptions of a connection. They end with it.
 #[derive(Debug)]
 pub(super) struct ChannelSubscriptions {
     port: Arc<PortState>,
     client: u64,
-    inbox: Arc<Inbox>,
+    pub(super) inbox: Arc<Inbox>,
     channels: BTreeSet<Arc<[u8]>>,
     patterns: BTreeSet<Arc<[u8]>>,
 }
@@ -40,6 +45,11 @@ impl ChannelSubscriptions {
     /// The number of channels, and that of patterns.
     pub(super) fn counts(&self) -> (usize, usize) {
         (self.channels.len(), self.patterns.len())
+    }
+
+    /// Their approximate memory, without the messages.
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.len() * SUBSCRIPTION_BYTES + self.inbox.queue_bytes()
     }
 
     fn names(&mut self, kind: Subscribed) -> &mut BTreeSet<Arc<[u8]>> {
@@ -62,9 +72,13 @@ impl ChannelSubscriptions {
         }
     }
 
-    /// Waits for messages, and writes them. Those of subscriptions that have ended are left out.
-    pub(super) async fn receive(&self, to: &mut ResponseBuffer) {
-        for (pattern, message) in self.inbox.next().await {
+    /// Writes messages that wait. Those of subscriptions that have ended are left out.
+    ///
+    /// That copies what subscribers share in their inboxes, so it writes no more at once than all
+    /// clients could within half of their memory limit, or one message.
+    pub(super) fn write_messages(&self, to: &mut ResponseBuffer) {
+        let share = self.port.memory.limit / 2 / self.port.clients.load(Ordering::Relaxed).max(1);
+        for (pattern, message) in self.inbox.take(share.max(UNCOUNTED_BYTES)) {
             let is_wanted = match &pattern {
                 Some(pattern) => self.patterns.contains(pattern),
                 None => self.channels.contains(&*message.channel),

@@ -37,6 +37,13 @@ impl QueuedTransaction {
         self.queued.len()
     }
 
+    /// The approximate memory of the queued commands.
+    pub(super) fn memory_bytes(&self) -> usize {
+        // What plugins were shown is a copy of keys and values.
+        let copies = if self.shown.is_empty() { 1 } else { 2 };
+        copies * self.bytes + size_of_val(&self.queued[..]) + size_of_val(&self.shown[..])
+    }
+
     /// Makes EXEC abort the transaction.
     pub(super) fn abort(&mut self) {
         self.aborted = true;
@@ -95,11 +102,11 @@ impl RedisSession {
             return true;
         }
         let owned = args.to_owned();
-        transaction.bytes += owned.size();
-        if transaction.queued.len() == QUEUED_MAX || transaction.bytes > QUEUED_BYTES_MAX {
+        if transaction.queued.len() == QUEUED_MAX || transaction.bytes + owned.size() > QUEUED_BYTES_MAX {
             self.refuse(command, &format!("ERR a transaction has at most {QUEUED_MAX} commands"), batch);
             return true;
         }
+        transaction.bytes += owned.size();
         transaction.queued.push((command, owned));
         batch.answer(command, |to| to.simple("QUEUED"));
         true
@@ -194,10 +201,9 @@ fn planned(
     match COMMANDS[command].kind {
         CommandKind::Read(run) => {
             let planned = reader(run);
+            batch.weigh_read(command, args);
             if COMMANDS[command].is_wide() {
-                batch.seal()
-            } else {
-                batch.weigh_read(command, args)
+                batch.seal();
             }
             planned
         }

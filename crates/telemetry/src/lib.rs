@@ -32,7 +32,7 @@ pub use custom_metrics::CustomMetrics;
 pub use error_chain::with_causes;
 pub use format::LogFormat;
 pub use logging::{LoggingError, TelemetryGuard, init, reconfigure};
-pub use memory::available_memory;
+pub use memory::{available_memory, limit_or_share};
 pub use metrics::{MetricGroup, Metrics};
 pub use options::TelemetryOptions;
 pub use per_thread::{PerThread, PerThreadCounter, PerThreadCounterVec};

@@ -3,6 +3,11 @@
 use std::path::Path;
 use std::sync::OnceLock;
 
+use base::ByteSize;
+
+/// The memory that limits assume where the system does not tell it.
+const MEMORY_UNKNOWN: u64 = 8 << 30;
+
 /// Returns the memory that this process may use in bytes: that of the machine, or the limit of its
 /// container (control groups, version 1 and 2) if that is lower. `None` where the system does not
 /// tell it.
@@ -10,6 +15,14 @@ pub fn available_memory() -> Option<u64> {
     static FOUND: OnceLock<Option<u64>> = OnceLock::new();
     let read = |path: &Path| std::fs::read_to_string(path).ok();
     *FOUND.get_or_init(|| memory_limit(read))
+}
+
+/// Returns the bytes of a memory limit. 0 stands for the available memory divided by `divisor`.
+pub fn limit_or_share(option: ByteSize, divisor: u64) -> usize {
+    match option.0 {
+        0 => usize::try_from(available_memory().unwrap_or(MEMORY_UNKNOWN) / divisor).unwrap_or(usize::MAX),
+        bytes => bytes,
+    }
 }
 
 fn memory_limit(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {

@@ -36,6 +36,7 @@ fn options(port: &PortState) -> Vec<(&'static str, String)> {
         ("timeout", port.options.idle_timeout.get().as_secs().to_string()),
         ("proto-max-bulk-len", port.store.options().value_bytes_max.0.to_string()),
         ("maxmemory", port.store.options().data_bytes_max.0.to_string()),
+        ("maxmemory-clients", port.memory.limit.to_string()),
         ("maxmemory-policy", "noeviction".to_owned()),
         (NOTIFICATIONS, port.notifications.events().to_string()),
     ]

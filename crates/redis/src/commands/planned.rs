@@ -53,7 +53,10 @@ impl PlannedWork {
     pub(crate) fn copies_value(&self) -> bool {
         let StoreWork::One(command) = &self.work else { return false };
         self.render == Render::Previous
-            || matches!(command, Command::Append { .. } | Command::SetRange { .. } | Command::Transact(_))
+            || matches!(
+                command,
+                Command::Append { .. } | Command::SetRange { .. } | Command::Transact(_) | Command::Read(_)
+            )
     }
 
     /// The commands alone, as part of a transaction.

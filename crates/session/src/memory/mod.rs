@@ -28,9 +28,6 @@ pub const EVICTION_REASON: &str = "connections.memory_max";
 /// What a connection or a disconnected session may hold without counting for a memory limit.
 pub(crate) const UNCOUNTED_BYTES: usize = 16 << 10;
 
-/// The default of a memory limit where the system does not tell how much memory there is.
-const MEMORY_UNKNOWN: usize = 2 << 30;
-
 /// The connections whose traffic calls for a measurement.
 #[derive(Debug, Default)]
 pub struct UnmeasuredConnections(Mutex<Option<Vec<Weak<dyn MemoryHolder>>>>);
@@ -52,9 +49,5 @@ impl UnmeasuredConnections {
 
 /// The bytes of a memory limit whose 0 stands for a quarter of the memory.
 pub(crate) fn limit_or_quarter(option: ByteSize) -> usize {
-    let quarter = |bytes: u64| usize::try_from(bytes / 4).unwrap_or(usize::MAX);
-    match option.0 {
-        0 => telemetry::available_memory().map_or(MEMORY_UNKNOWN, quarter),
-        bytes => bytes,
-    }
+    telemetry::limit_or_share(option, 4)
 }

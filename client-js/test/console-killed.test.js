@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test';
 
 import { Starling } from '../src/node.js';
 import { ADMIN, VIEWS, login, openBrowser, openPage, options, startFor } from './console-browser.js';
-import { until } from './helper.js';
+import { temporaryDirectory, until } from './helper.js';
 
 /** Views that need a login also on the playground. */
 const PRIVATE = ['accounts', 'proxy'];
@@ -19,7 +19,7 @@ before(async () => {
 after(() => browser?.close());
 
 test('every view waits for a server that was killed, and goes on', options, async (t) => {
-  const data = ['--data-dir', `${process.env.TMPDIR ?? '/tmp'}/helios-places-${process.pid}`];
+  const data = ['--data-dir', temporaryDirectory()];
   let server = await startFor(t, data, { ...ADMIN, HELIOS__PROXY__LISTEN: '127.0.0.1:0' });
   const pages = [];
   for (const view of [...VIEWS, ...Object.keys(FOLLOWED)]) {
@@ -55,7 +55,7 @@ test('every view waits for a server that was killed, and goes on', options, asyn
 });
 
 test('a watch of frames ends with its server, also if the watched client is back first', options, async (t) => {
-  const data = ['--data-dir', `${process.env.TMPDIR ?? '/tmp'}/helios-watched-${process.pid}`];
+  const data = ['--data-dir', temporaryDirectory()];
   const server = await startFor(t, data, ADMIN);
   const watched = new Starling(server.url, { backoffMax: 500 });
   t.after(() => watched.disconnect());

@@ -7,7 +7,7 @@ import { after, before, test } from 'node:test';
 
 import { Starling } from '../src/node.js';
 import { login, openBrowser, openPage, options } from './console-browser.js';
-import { startServer, until } from './helper.js';
+import { startServer, temporaryDirectory, until } from './helper.js';
 
 const PASSWORD = 'root password';
 
@@ -19,7 +19,7 @@ before(async () => {
   if (options.skip) return;
   server = await startServer(['serve', '--demo'], {
     HELIOS__JOBS__EVERYONE: 'true', HELIOS__KV__EVERYONE: 'true', HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: PASSWORD,
-    HELIOS__BACKUP__TO: `${process.env.TMPDIR ?? '/tmp'}/helios-console-backups-${process.pid}`,
+    HELIOS__BACKUP__TO: temporaryDirectory(),
   });
   browser = await openBrowser();
   page = await openPage(browser, server.http, { acceptDownloads: true });

@@ -1,13 +1,10 @@
 // Something of everything that the console shows, so that its views are looked at with their content.
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import { Starling } from '../src/node.js';
-import { until } from './helper.js';
+import { temporaryDirectory, until } from './helper.js';
 
 /** What a server needs for it. */
 export const SEEDED = {
-  HELIOS__PROXY__LISTEN: '127.0.0.1:0', HELIOS__RESEARCH__BUDGET: '5ms', HELIOS__BACKUP__TO: join(tmpdir(), `helios-backups-${process.pid}`),
+  HELIOS__PROXY__LISTEN: '127.0.0.1:0', HELIOS__RESEARCH__BUDGET: '5ms', HELIOS__BACKUP__TO: temporaryDirectory(),
 };
 
 /** Fills a server. Returns the addresses of the views that show one thing. */

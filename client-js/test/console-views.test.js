@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test';
 
 import { ADMIN, artifacts, findings, login, openBrowser, openPage, options, overflow, unreachable } from './console-browser.js';
 import { SEEDED, seed } from './console-seed.js';
-import { root, startServer } from './helper.js';
+import { root, startServer, temporaryDirectory } from './helper.js';
 
 const VIEWS = [
   'overview', 'logs', 'config', 'config?tab=history', 'cluster', 'proxy', 'backups', 'plugins', 'plugins/keyguard', 'sessions', 'topics/demo%3Alobby', 'methods/kv%3Aset', 'frames', 'keys?key=user%3Aann', 'universes',
@@ -14,7 +14,7 @@ const VIEWS = [
 
 const PICTURES = { overview: 'console.png', 'methods/kv%3Aset': 'console-methods.png' };
 
-const DATA = `${process.env.TMPDIR ?? '/tmp'}/helios-console-${process.pid}`;
+const DATA = temporaryDirectory();
 const SETTINGS = { ...ADMIN, ...SEEDED };
 
 let server;

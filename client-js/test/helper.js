@@ -10,13 +10,22 @@ import { fileURLToPath } from 'node:url';
 export const root = join(dirname(fileURLToPath(import.meta.url)), '../..');
 export const binary = process.env.HELIOS_BIN ?? join(root, 'target/debug/helios');
 
+const temporary = [];
+process.once('exit', () => temporary.forEach((dir) => rmSync(dir, { recursive: true, force: true, maxRetries: 3 })));
+
+/** A new, empty directory that is deleted when the test file ends. */
+export function temporaryDirectory() {
+  temporary.push(mkdtempSync(join(tmpdir(), 'helios-js-')));
+  return temporary.at(-1);
+}
+
 /**
  * @param {string[]} [args]
  * @param {Record<string, string>} [env]
  * @param {string} [cwd]
  */
 export async function startServer(args = [], env = {}, cwd = undefined) {
-  const dir = mkdtempSync(join(tmpdir(), 'helios-js-'));
+  const dir = temporaryDirectory();
   const own = args.includes('--data-dir') ? [] : ['--data-dir', dir];
   const child = spawn(binary, [...args, '--listen', env.LISTEN ?? ':0', ...own], {
     cwd,

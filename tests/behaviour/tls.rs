@@ -1,7 +1,7 @@
 //! A real TLS handshake on the same actor.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use helios::app::Helios;
@@ -14,7 +14,8 @@ pub(crate) fn files(name: &str) -> (PathBuf, PathBuf) {
     let made =
         rcgen::generate_simple_self_signed(vec!["127.0.0.1".to_owned(), "localhost".to_owned()]).unwrap();
     let path = |kind: &str| {
-        std::env::temp_dir().join(format!("helios-tls-{name}-{}-{kind}.pem", std::process::id()))
+        Path::new(env!("CARGO_TARGET_TMPDIR"))
+            .join(format!("helios-tls-{name}-{}-{kind}.pem", std::process::id()))
     };
     let (cert, key) = (path("cert"), path("key"));
     fs::write(&cert, made.cert.pem()).unwrap();
@@ -55,7 +56,8 @@ async fn sockets_work_over_tls_as_without() {
 fn wrong_files_are_named() {
     let (cert, key) = files("wrong");
     let (_, other) = files("other");
-    let empty = std::env::temp_dir().join(format!("helios-tls-{}-empty.pem", std::process::id()));
+    let empty =
+        Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("helios-tls-{}-empty.pem", std::process::id()));
     fs::write(&empty, "nothing").unwrap();
     let missing = PathBuf::from("no/such/file.pem");
     for (cert, key, text) in [

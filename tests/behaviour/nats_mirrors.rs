@@ -98,6 +98,10 @@ async fn an_outage_of_nats_is_reported_and_then_made_up_for_from_the_history() {
     let Some(mut nats) = Nats::start().await else { return };
     let owner = owner(&nats.address, |config| config.topics.nats.buffer_bytes = ByteSize::kib(1)).await;
     let edge = edge(&nats.address, hasty);
+    // If it has given up before it was connected, subscriptions succeed without the topic.
+    let mut reader = MockStarling::connect(edge.ws_url()).await;
+    let history = async || reader.request("topic:history", json!({ "topic": TOPIC })).await.ok();
+    found("the edge has the topic", history).await;
     let (mut bob, mut away) = (subscriber(&edge).await, subscriber(&edge).await);
     away.cut();
     nats.process = None;

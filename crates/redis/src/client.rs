@@ -35,7 +35,9 @@ impl RedisSession {
             biased;
             may_run = self.port.client_list.wait(writes, self.closing_token()) => may_run,
             _ = self.evicted_while_blocked(batch.answers.bytes.len()) => {
-                // It would keep its memory while it sends them.
+                // Sending responses would keep the memory. All are dropped: a later one alone would
+                // be taken for the answer to an earlier request.
+                batch.finish().await;
                 batch.answers.bytes.clear();
                 false
             }

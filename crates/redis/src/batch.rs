@@ -109,7 +109,7 @@ impl ResponseBatch {
         if !self.confirmed && !self.local {
             self.port.store.linearize().await?;
             self.confirmed = true;
-            // The reads of all connections go on at once.
+            // One confirmation wakes many connections, which would all allocate responses at once.
             self.port.memory.wait_for_evictions().await;
         }
         Ok(())

@@ -133,9 +133,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
 
     /// Reads more bytes. Returns `false` if there are none, or the connection has to close.
     async fn receive(&mut self) -> io::Result<bool> {
-        // `capacity` would count only what lies behind the last request.
         if self.buffer.is_empty() {
             self.session.request_bytes = 0;
+            // `capacity` would count only what lies behind the last request.
             if self.buffer.try_reclaim(IDLE_BYTES + 1) {
                 self.buffer = BytesMut::new();
             }

@@ -33,12 +33,12 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(super) struct ClientMemory {
     pub(super) limit: usize,
-    /// Their messages count once, however many subscribers wait for them.
+    /// A queued message counts once, however many subscribers wait for it.
     channels: Arc<Channels>,
     table: Mutex<HolderTable>,
     /// The connections that are evicted, and still have their memory.
     closing: TaskTracker,
-    /// The queue of the connections that wait for those.
+    /// Lets the connections that wait for `closing` continue one at a time.
     turn: tokio::sync::Mutex<()>,
     /// Room for the results that the store makes, in units of [`UNCOUNTED_BYTES`].
     results: Arc<Semaphore>,
@@ -101,7 +101,8 @@ impl ClientMemory {
     }
 
     /// Backpressure: waits for room for the results of reads that run in the store, behind writes.
-    /// They cannot be evicted until their commit is done, so they have half of the limit besides.
+    /// Their connections cannot be evicted during the commit, so results have a budget of their
+    /// own: half of the limit.
     pub(super) async fn reserve_results(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
         if bytes <= UNCOUNTED_BYTES {
             return None;
@@ -133,9 +134,9 @@ impl ClientMemory {
             && let Some((_, (HeldMemory { address, bytes, inbox, .. }, evict))) = table.holders.pop_last()
         {
             table.bytes -= bytes;
-            // Only then is it known whether its messages are freed, or others wait for them too.
+            // Discarded now, so that the next round sees which messages others still wait for.
             inbox.inspect(|inbox| inbox.discard());
-            // One that has just stopped waiting counts again with its next wait.
+            // A connection that has just stopped waiting is not closed, and counts again later.
             drop(evict.send(self.closing.token()));
             self.evictions.inc();
             if table.warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {

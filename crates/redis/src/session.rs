@@ -44,7 +44,7 @@ pub(super) struct RedisSession {
     pub(super) speaks_redis: bool,
     pub(super) transaction: Option<QueuedTransaction>,
     pub(super) watched: Vec<Check>,
-    /// The peak memory of its requests since none was left: processed ones keep theirs.
+    /// The peak memory of the request buffer since it was last empty. Only then is it freed.
     pub(super) request_bytes: usize,
     /// The last command, by its place in the table.
     last_command: Option<usize>,

@@ -74,8 +74,8 @@ impl ChannelSubscriptions {
 
     /// Writes messages that wait. Those of subscriptions that have ended are left out.
     ///
-    /// That copies what subscribers share in their inboxes, so it writes no more at once than all
-    /// clients could within half of their memory limit, or one message.
+    /// Writing copies messages that subscribers share. So one call writes only this client's share
+    /// of half the memory limit, and at least one message.
     pub(super) fn write_messages(&self, to: &mut ResponseBuffer) {
         let share = self.port.memory.limit / 2 / self.port.clients.load(Ordering::Relaxed).max(1);
         for (pattern, message) in self.inbox.take(share.max(UNCOUNTED_BYTES)) {

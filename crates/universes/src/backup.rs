@@ -46,7 +46,7 @@ pub fn check_backup(directory: &Path) -> Result<(), ToolError> {
         })?;
     }
     for (name, commit) in table.tags() {
-        let found = reach(&archive, &mut seen, *commit);
+        let found = reach(&archive, &mut seen, commit);
         found.map_err(|error| unfit(format!("the state of the tag {name} is incomplete: {error}")))?;
     }
     Ok(())

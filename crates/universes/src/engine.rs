@@ -200,8 +200,8 @@ impl UniverseEngine {
     /// Finds a commit by tag, id, alias or id of its state, including commits that are not in the
     /// log yet.
     pub(super) fn find_commit(&self, text: &str) -> Result<(ContentId, Commit), UniverseError> {
-        if let Some(id) = self.table.tags().get(text) {
-            return self.known_commit(*id).map(|commit| (*id, commit));
+        if let Some(id) = self.table.tagged(text) {
+            return self.known_commit(id).map(|commit| (id, commit));
         }
         let fits = |new: &&NewCommit| {
             let id = text.parse().ok();

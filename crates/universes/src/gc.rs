@@ -135,7 +135,7 @@ impl Marks<'_> {
         self.histories(heads, retention.commits.unwrap_or(usize::MAX), is_young)?;
         // Without a limit for universes, the history of tags is kept too.
         let commits = retention.commits.map_or(usize::MAX, |_| 1);
-        self.histories(table.tags().values().copied(), commits, |_| false)
+        self.histories(table.tags().map(|(_, commit)| commit), commits, |_| false)
     }
 
     /// Marks the latest and the young commits of histories, with their states.

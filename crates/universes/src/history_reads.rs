@@ -73,7 +73,7 @@ impl Universes {
     /// Returns all tags with their commits, sorted by name.
     pub fn tags(&self) -> Vec<(String, ContentId)> {
         let table = self.shared().published();
-        table.tags().iter().map(|(name, id)| (name.clone(), *id)).collect()
+        table.tags().map(|(name, id)| (name.into_owned(), id)).collect()
     }
 
     /// Loads the state of a commit. Nodes that `near`, a similar state, has in memory are shared.
@@ -96,7 +96,7 @@ impl Universes {
     }
 
     fn tagged(&self, name: &str) -> Option<ContentId> {
-        self.shared().published().tags().get(name).copied()
+        self.shared().published().tagged(name)
     }
 
     /// Reads from the commit that a text names.

@@ -1,7 +1,7 @@
 //! One version of the table of all universes, a persistent (immutable) map: readers keep their
 //! version while the writer builds the next one. A failed change is simply not published.
 
-use std::collections::BTreeMap;
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use super::universe::{Universe, UniverseId};
@@ -15,7 +15,7 @@ pub(super) struct UniverseTable {
     order: Tree<()>,
     /// The id of the parent, the index and the id.
     children: Tree<()>,
-    tags: Arc<BTreeMap<String, ContentId>>,
+    tags: Tree<ContentId>,
     next_index: u64,
 }
 
@@ -87,15 +87,23 @@ impl UniverseTable {
         all
     }
 
-    pub(super) fn tags(&self) -> &BTreeMap<String, ContentId> {
-        &self.tags
+    /// Iterates over all tags with their commits, sorted by name.
+    pub(super) fn tags(&self) -> impl Iterator<Item = (Cow<'_, str>, ContentId)> {
+        self.tags.iter().map(|(name, commit)| (String::from_utf8_lossy(name), *commit))
+    }
+
+    pub(super) fn tags_count(&self) -> usize {
+        self.tags.len()
+    }
+
+    pub(super) fn tagged(&self, name: &str) -> Option<ContentId> {
+        self.tags.get(name.as_bytes()).copied()
     }
 
     pub(super) fn set_tag(&mut self, name: &str, commit: Option<ContentId>) {
-        let tags = Arc::make_mut(&mut self.tags);
         match commit {
-            Some(commit) => tags.insert(name.to_owned(), commit),
-            None => tags.remove(name),
+            Some(commit) => self.tags.insert(name, commit),
+            None => self.tags.remove(name.as_bytes()),
         };
     }
 }

@@ -100,7 +100,7 @@ impl UniverseEngine {
         if uuid::Uuid::try_parse(name).is_ok() {
             return invalid("name", "must not be a UUID: it would look like the alias of a commit");
         }
-        if self.table.tags().len() >= TAGS_MAX && !self.table.tags().contains_key(name) {
+        if self.table.tags_count() >= TAGS_MAX && self.table.tagged(name).is_none() {
             return invalid("name", "exceeds the limit of 10000 tags: delete one first");
         }
         let commit = match (at, universe) {
@@ -114,7 +114,7 @@ impl UniverseEngine {
 
     /// Deletes a tag. Returns whether it existed.
     pub(in super::super) fn untag(&mut self, name: &str) -> bool {
-        let there = self.table.tags().contains_key(name);
+        let there = self.table.tagged(name).is_some();
         if there {
             self.set_tag(name, None);
         }

@@ -1,6 +1,6 @@
 //! All clients of the port: who they are, ending their connections, and pausing what they ask.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -135,11 +135,11 @@ impl ClientList {
     /// CLIENT LIST [ID id ...] | [TYPE type].
     pub(super) fn lines(&self, args: Args<'_>) -> Result<String, String> {
         let mut kind = None;
-        let ids: Vec<u64> = match (args.get(2).to_ascii_uppercase().as_slice(), args.len()) {
-            (b"", _) => Vec::new(),
+        let ids: HashSet<u64> = match (args.get(2).to_ascii_uppercase().as_slice(), args.len()) {
+            (b"", _) => HashSet::new(),
             (b"TYPE", 4) => {
                 kind = Some(client_type(args.get(3))?);
-                Vec::new()
+                HashSet::new()
             }
             (b"ID", 4..) => args.from(3).map(id).collect::<Result<_, _>>()?,
             _ => return Err("ERR syntax error".to_owned()),

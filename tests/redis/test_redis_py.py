@@ -87,8 +87,9 @@ class Protocol(WithServer):
             threading.Timer(0.1, r.client_unpause).start()
             other.get("a")
             self.assertGreater(time.monotonic() - began, 0.09)
-            self.assertEqual(r.client_kill_filter(_id=found["id"]), 1)
-            self.assertNotIn("other", [it["name"] for it in r.client_list() if it["id"] == found["id"]])
+            self.assertEqual([it["name"] for it in r.execute_command("CLIENT LIST", "ID", found["id"], 999_999)], ["other"])
+            kill_twice = r.pipeline(transaction=False).client_kill_filter(_id=found["id"]).client_kill_filter(_id=found["id"])
+            self.assertEqual(kill_twice.client_list(client_id=[found["id"]]).execute(), [1, 0, []])
         self.refused("No such client", "CLIENT", "KILL", "127.0.0.1:1")
         self.assertEqual(r.wait(1, 10), 0)
 

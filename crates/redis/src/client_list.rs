@@ -167,14 +167,15 @@ impl ClientList {
                 _ => return Err("ERR syntax error".to_owned()),
             }
         }
-        let all = self.all.lock();
-        let named = all.values().filter(|client| {
+        // Removed at once, as in Redis: their tasks end later.
+        let mut all = self.all.lock();
+        let named = all.extract_if(.., |_, client| {
             wanted.is_none_or(|id| id == client.id)
                 && address.as_ref().is_none_or(|address| *address == client.address.to_string())
                 && kind.is_none_or(|kind| client.has_type(kind))
                 && !(spares_own && client.id == own)
         });
-        Ok(named.inspect(|client| client.closing.cancel()).count())
+        Ok(named.inspect(|(_, client)| client.closing.cancel()).count())
     }
 
     /// CLIENT PAUSE milliseconds [WRITE | ALL].

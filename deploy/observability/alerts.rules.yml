@@ -175,6 +175,15 @@ groups:
           summary: "The connections of {{ $labels.instance }} hold more memory than they may"
           runbook: "Raise connections.memory_max, or block the address that the log names. A follower names none: its subscribers read too slowly."
 
+      - alert: HeliosRedisClientsAreEvicted
+        expr: rate(atlas_connections_refused_total{reason="memory"}[10m]) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The Redis clients of {{ $labels.instance }} hold more memory than they may"
+          runbook: "Raise atlas.connections_memory_max, or block the address that the log names."
+
       - alert: HeliosJobsWaitForWorkers
         expr: >-
           sum by (job) (worker_jobs_ready) > 0

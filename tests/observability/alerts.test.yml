@@ -165,6 +165,15 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'atlas_connections_refused_total{job="helios",instance="a",reason="memory"}', values: '0+5x30'}
+      - {series: 'atlas_connections_refused_total{job="helios",instance="b",reason="memory"}', values: '5x30'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeliosRedisClientsAreEvicted",alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: "{}", value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'worker_jobs_ready{job="helios",instance="a"}', values: '5x30'}
       - {series: 'worker_jobs_dequeued_total{job="helios",instance="a"}', values: '7x30'}
     promql_expr_test:

@@ -13,10 +13,13 @@ export async function times(count, call, atOnce = 500) {
   for (let at = 0; at < count; at += atOnce) await Promise.all(list(Math.min(atOnce, count - at), (number) => call(at + number)));
 }
 
+/** Each audited change takes a flush of its own, and a session adds another. */
+const UNFLUSHED = { HELIOS__STORE__SYNC_MODE: 'none' };
+
 /** Starts a server without rate limits. Returns it, and a client of its administrator. */
 export async function start(t, variables) {
-  const server = await startFor(t, ['serve', '--demo'], { ...ADMIN, HELIOS__LIMITS__ENABLED: 'false', HELIOS__AUTH__BCRYPT_COST: '4', ...variables });
-  const client = new Starling(server.url);
+  const server = await startFor(t, ['serve', '--demo'], { ...ADMIN, ...UNFLUSHED, HELIOS__LIMITS__ENABLED: 'false', HELIOS__AUTH__BCRYPT_COST: '4', ...variables });
+  const client = new Starling(server.url, { session: false });
   await client.connect();
   t.after(() => client.disconnect());
   await client.account.login('root', 'root password');

@@ -5,7 +5,8 @@ TEST := $(shell command -v cargo-nextest >/dev/null 2>&1 && echo "nextest run" |
 # What the Rust tests have built, so that nothing is compiled again: the examples bring the features of their dependencies.
 BUILD := cargo build --workspace --features testing --bins --examples
 NPM := client-js/node_modules/.package-lock.json
-NODE_TEST := node --test --test-timeout=900000
+# Node applies the timeout to each file as a whole.
+NODE_TEST := node --test --test-timeout=1800000
 
 .PHONY: test check fmt clippy deny docs test-rust test-client test-console test-cluster test-python test-redis test-openapi test-observability test-packages test-backup client fuzz bench instructions gate measure soak races storm
 

@@ -114,7 +114,8 @@ test('tokens are replaced in time, and a resumed session goes on', async () => {
 });
 
 test('a session waits for its owner, whose access token has ended meanwhile', async () => {
-  const short = await startServer(['serve'], { ...cheap, HELIOS__AUTH__ACCESS_LIFETIME: '2s', HELIOS__AUTH__GRACE: '0s' });
+  // The next token must last until the session is resumed.
+  const short = await startServer(['serve'], { ...cheap, HELIOS__AUTH__ACCESS_LIFETIME: '5s', HELIOS__AUTH__GRACE: '0s' });
   try {
     const { client, name } = await somebody({}, short);
     await client.request('starling:set', { name: 'cart', value: [1] });
@@ -321,14 +322,17 @@ test('a login that has timed out does not leave the session logged in', async (t
 test('whoever logs out without a network is logged out, hears that the server does not know, and can try again', async (t) => {
   const line = await cable(server.port);
   const storage = memory();
-  const { client } = await somebody({ storage, timeout: 2_000 }, { ...server, url: line.url });
+  const { client } = await somebody({ storage }, { ...server, url: line.url });
   t.after(() => (client.disconnect(), line.close()));
   const [{ id }, { accessToken }] = [client.session, client.account];
   // Nobody listens there.
   line.lead(1);
   line.cut();
   await until('it is noticed', () => client.state !== 'connected');
+  const { timeout } = client.options;
+  client.options.timeout = 200;
   await assert.rejects(client.account.logout(), { code: 'REQUEST_TIMEOUT' });
+  client.options.timeout = timeout;
   assert.deepEqual([client.account.user, [...storage.items.keys()]], [null, []]);
   line.lead(server.port);
   await until('there is a network again', () => client.state === 'connected');

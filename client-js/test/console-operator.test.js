@@ -199,7 +199,8 @@ const open = (number) => new Promise((resolve, reject) => {
   // Addresses of loopback have ports enough for all of them together.
   const socket = connect({ port: server.port, host: '127.0.0.1', localAddress: `127.0.0.${2 + (number % 4)}` });
   socket.once('error', reject);
-  socket.once('data', () => resolve(socket));
+  // Each ping gets a pong, or the server would close the first sockets before a slow machine has opened the last.
+  socket.once('data', () => resolve(socket.on('data', () => socket.write(Buffer.of(0x8a, 0x80, 0, 0, 0, 0)))));
   socket.write(`GET /ws HTTP/1.1\r\nHost: 127.0.0.1:${server.port}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n`);
 });
 

@@ -10,6 +10,9 @@ import { fileURLToPath } from 'node:url';
 export const root = join(dirname(fileURLToPath(import.meta.url)), '../..');
 export const binary = process.env.HELIOS_BIN ?? join(root, 'target/debug/helios');
 
+/** A client keeps its session from a copy of its token even if this process stalls. */
+export const SLOW_TAKEOVER = { HELIOS__SESSIONS__TAKEOVER_TIMEOUT: '30s' };
+
 const temporary = [];
 process.once('exit', () => temporary.forEach((dir) => rmSync(dir, { recursive: true, force: true, maxRetries: 3 })));
 

@@ -332,17 +332,18 @@ test('leases are no attempts if a crash has lost them together with the answer t
   assert.equal(await client.jobs.get(job.id).result(), 1);
 });
 
-test('leases that were lost in a gap of the session are no attempts, and those that have arrived run once', async () => {
+test('leases that were lost in a gap of the session are no attempts, and those that have arrived run once', async (t) => {
   const [type, started, boss, { line, client }] = [fresh(), [], await connected(), await wired()];
   let finish;
   const finished = new Promise((resolve) => (finish = resolve));
   await new Worker(client, { [type]: ({ name }, { attempt }) => started.push([name, attempt]) && finished }, { concurrency: 4 }).ready;
   const jobs = [await boss.jobs.enqueue(type, { name: 0 })];
   await until('it runs', () => started.length);
-  line.freeze();
+  const lost = t.mock.method(client, 'handleFrame', () => {});
   // More than the replay buffer holds.
   for (const name of [1, 2]) jobs.push(await boss.jobs.enqueue(type, { name, text: 'x'.repeat(530_000) }, { maxAttempts: 1 }));
-  await until('all are leased', async () => (await jobs[2].load()).status === 'IN_PROGRESS');
+  await until('the last lease is sent', () => lost.mock.calls.some(({ arguments: [frame] }) => frame.includes(jobs[2].id)));
+  lost.mock.restore();
   const [{ reason }] = await Promise.all([client.events.once('recovered'), line.cut()]);
   assert.equal(reason, 'messages_lost');
   await until('all run', () => started.length === 3);

@@ -141,8 +141,11 @@ export class Machines {
   }
 
   /** Lets another node lead, as an operator does. */
-  transfer(node) {
-    return promisify(execFile)(binary, ['cluster', '--address', `${NET}.1:7001`, '--certs', this.home, 'transfer', ...(node ? [`node-${node}`] : [])]);
+  transfer(node, attempts = 20) {
+    const args = ['cluster', '--address', `${NET}.1:7001`, '--certs', this.home, 'transfer', ...(node ? [`node-${node}`] : [])];
+    // A node that is behind is refused, and catches up.
+    const repeat = (error) => (attempts > 1 && error.stderr?.includes("behind the leader's log") ? this.transfer(node, attempts - 1) : Promise.reject(error));
+    return promisify(execFile)(binary, args).catch(repeat);
   }
 
   /** @param {number} node @param {'up' | 'down'} state */

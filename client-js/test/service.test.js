@@ -124,7 +124,7 @@ test('the next page of a provider runs only unanswered calls again, and only ide
 
 test('a call that has waited long for a slot outlasts a short absence of the provider', async () => {
   const caller = await connected();
-  const { line, client } = await wired({ backoffMin: 500, backoffMax: 500 });
+  const { line, client } = await wired({ backoffMin: 150, backoffMax: 150, random: () => 1 });
   let finish;
   const finished = new Promise((resolve) => { finish = resolve; });
   await serve(client, 'narrow:work', (number) => finished.then(() => number), { concurrency: 1 }).ready;

@@ -10,14 +10,14 @@ import { Starling } from '../src/node.js';
 import { NodeWebSocket } from '../src/node-websocket.js';
 import { msUntilRefresh, refreshTimes } from '../src/renewal.js';
 import { cable } from './cable.js';
-import { startServer, until } from './helper.js';
+import { SLOW_TAKEOVER, startServer, until } from './helper.js';
 import { memory, withGlobals } from './tabs.js';
 
 let server;
 const open = [];
 const cables = [];
 before(async () => {
-  server = await startServer();
+  server = await startServer([], SLOW_TAKEOVER);
 });
 afterEach(async () => {
   open.splice(0).forEach((client) => client.disconnect());

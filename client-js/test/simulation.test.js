@@ -8,7 +8,7 @@ import { RequestError, Starling } from '../src/node.js';
 import { idBytes, newId } from '../src/message.js';
 import { encode } from '../src/msgpack.js';
 import { cable } from './cable.js';
-import { startServer, until } from './helper.js';
+import { SLOW_TAKEOVER, startServer, until } from './helper.js';
 import { seeds } from './seeds.js';
 
 const STEPS = 25;
@@ -19,7 +19,7 @@ let server;
 let ann;
 before(async () => {
   // Its disk is slow now and then: much happens while something is written down.
-  server = await startServer([], { HELIOS_TEST_SYNC_MS: process.env.HELIOS_TEST_SYNC_MS ?? '20' });
+  server = await startServer([], { ...SLOW_TAKEOVER, HELIOS_TEST_SYNC_MS: process.env.HELIOS_TEST_SYNC_MS ?? '20' });
   ann = new Starling(server.url, { session: false });
   await ann.connect();
 });

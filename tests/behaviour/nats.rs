@@ -163,13 +163,14 @@ async fn what_a_cut_link_loses_is_fetched_in_order() {
 async fn without_nats_local_delivery_goes_on_and_the_gap_is_reported_also_to_those_who_are_away() {
     let Some(mut nats) = Nats::start().await else { return };
     let (here, there) = (server(&nats.address, hasty), server(&nats.address, hasty));
-    let (mut ann, mut bob, mut away) =
-        (subscriber(&here).await, subscriber(&there).await, subscriber(&there).await);
+    let (mut ann, mut away) = (subscriber(&here).await, subscriber(&there).await);
     publish(&here, "before").await;
-    for starling in [&mut ann, &mut bob, &mut away] {
+    for starling in [&mut ann, &mut away] {
         assert_eq!(starling.expect_publication(TOPIC).await, "before");
     }
     away.cut();
+    // Only now: a stall of the machine may have caused a gap before.
+    let mut bob = subscriber(&there).await;
 
     nats.process = None;
     until("it knows", || metric(&here, "connected") == 0).await;

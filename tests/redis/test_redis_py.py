@@ -19,6 +19,7 @@ class Protocol(WithServer):
     def setUp(self):
         self.redis = redis.Redis(port=self.server.port, protocol=self.version)
         self.redis.flushdb()
+        self.began = time.time()
 
     def tearDown(self):
         self.redis.close()
@@ -27,6 +28,11 @@ class Protocol(WithServer):
         with self.assertRaises(redis.ResponseError) as caught:
             self.redis.execute_command(*command)
         self.assertIn(text, str(caught.exception))
+
+    def expires_in(self, key, seconds):
+        """The key has got this TTL at some time of this test."""
+        ttl = self.redis.ttl(key)
+        self.assertIn(ttl, range(seconds - 1 - int(time.time() - self.began), seconds + 1))
 
     def test_connection(self):
         r = self.redis
@@ -161,7 +167,7 @@ class Protocol(WithServer):
         r = self.redis
         now = int(time.time())
         self.assertTrue(r.set("a", 1, ex=100))
-        self.assertIn(r.ttl("a"), (99, 100))
+        self.expires_in("a", 100)
         self.assertTrue(r.set("a", 2, keepttl=True))
         self.assertGreater(r.pttl("a"), 90_000)
         self.assertTrue(r.set("a", 2))
@@ -172,16 +178,16 @@ class Protocol(WithServer):
         self.assertFalse(r.persist("a"))
         self.assertFalse(r.expire("missing", 10))
         self.assertTrue(r.expireat("a", now + 50))
-        self.assertIn(r.ttl("a"), range(48, 51))
+        self.assertEqual(r.expiretime("a"), now + 50)
         self.assertTrue(r.pexpireat("a", (now + 70) * 1000))
-        self.assertIn(r.ttl("a"), range(68, 71))
+        self.assertEqual(r.expiretime("a"), now + 70)
         self.assertTrue(r.set("b", 1, exat=now + 30))
         self.assertTrue(r.set("c", 1, pxat=(now + 30) * 1000))
-        self.assertIn(r.ttl("c"), range(28, 31))
+        self.assertEqual((r.expiretime("b"), r.expiretime("c")), (now + 30, now + 30))
         self.assertEqual(r.getex("c", persist=True), b"1")
         self.assertEqual(r.ttl("c"), -1)
         self.assertEqual(r.getex("c", ex=20), b"1")
-        self.assertIn(r.ttl("c"), (19, 20))
+        self.expires_in("c", 20)
         self.assertEqual(r.getex("c"), b"1")
         self.assertIsNone(r.getex("missing"))
         self.assertTrue(r.expire("c", -1))
@@ -204,7 +210,7 @@ class Protocol(WithServer):
         self.assertFalse(r.expire("a", 200, nx=True))
         self.assertFalse(r.expire("a", 200, lt=True))
         self.assertTrue(r.expire("a", 200, gt=True, xx=True))
-        self.assertIn(r.ttl("a"), (199, 200))
+        self.expires_in("a", 200)
         self.assertTrue(r.expireat("a", now + 500))
         self.assertEqual(r.expiretime("a"), now + 500)
         self.assertEqual(r.pexpiretime("a"), (now + 500) * 1000)

@@ -114,7 +114,7 @@ test('tokens are replaced in time, and a resumed session goes on', async () => {
 });
 
 test('a session waits for its owner, whose access token has ended meanwhile', async () => {
-  // The next token must last until the session is resumed.
+  // The refreshed access token must not expire before the session is resumed.
   const short = await startServer(['serve'], { ...cheap, HELIOS__AUTH__ACCESS_LIFETIME: '5s', HELIOS__AUTH__GRACE: '0s' });
   try {
     const { client, name } = await somebody({}, short);

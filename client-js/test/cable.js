@@ -58,7 +58,7 @@ export async function cable(port, { delay = () => 0 } = {}) {
       });
       from.on('error', () => {});
       from.on('close', () => {
-        // The server's end closes even while it is paused, if a crash resets the connection.
+        // A TCP reset closes even a paused socket. The client of a frozen cable must not notice it.
         if (from === upstream && upstream.isPaused()) return;
         // Whoever still listens at the other end hears of it, unless the cable is to keep that to itself.
         if (pairs.delete(pair)) to.destroy();
@@ -73,7 +73,7 @@ export async function cable(port, { delay = () => 0 } = {}) {
     cut,
     cutAndWait,
     half,
-    /** Nothing reaches the clients of the open connections any more, not even the end of the server. */
+    /** Nothing reaches the clients of the open connections any more, not even a TCP reset. */
     freeze: () => pairs.forEach(({ upstream }) => upstream.pause()),
     limits,
     lead: (to) => {

@@ -50,7 +50,7 @@ test('the first page is small and quick, and reads little while nobody does anyt
   const files = loaded.map((name) => (name === 'console' ? 'index.html' : name));
   const size = files.reduce((sum, name) => sum + brotliCompressSync(readFileSync(join(root, 'console/dist', name))).length, 0);
   // With all other views, which are loaded by now.
-  await until('they are loaded', () => loaded.some((name) => /later/.test(name)));
+  await until('the other views are loaded', () => loaded.some((name) => /later/.test(name)));
   const from = read;
   await new Promise((resolve) => setTimeout(resolve, 15_000));
   const idle = (read - from) / 15;

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 export const root = join(dirname(fileURLToPath(import.meta.url)), '../..');
 export const binary = process.env.HELIOS_BIN ?? join(root, 'target/debug/helios');
 
-/** A client keeps its session from a copy of its token even if this process stalls. */
+/** Gives a client time to answer the ping that defends its session against a takeover, even if this process stalls. */
 export const SLOW_TAKEOVER = { HELIOS__SESSIONS__TAKEOVER_TIMEOUT: '30s' };
 
 const temporary = [];

@@ -143,7 +143,7 @@ export class Machines {
   /** Lets another node lead, as an operator does. */
   transfer(node, attempts = 20) {
     const args = ['cluster', '--address', `${NET}.1:7001`, '--certs', this.home, 'transfer', ...(node ? [`node-${node}`] : [])];
-    // A node that is behind is refused, and catches up.
+    // The leader refuses a successor with replication lag, so the transfer is retried until that has caught up.
     const repeat = (error) => (attempts > 1 && error.stderr?.includes("behind the leader's log") ? this.transfer(node, attempts - 1) : Promise.reject(error));
     return promisify(execFile)(binary, args).catch(repeat);
   }

@@ -169,7 +169,7 @@ async fn without_nats_local_delivery_goes_on_and_the_gap_is_reported_also_to_tho
         assert_eq!(starling.expect_publication(TOPIC).await, "before");
     }
     away.cut();
-    // Only now: a stall of the machine may have caused a gap before.
+    // Bob subscribes late, so that he gets no gap that an earlier stall of the machine has caused.
     let mut bob = subscriber(&there).await;
 
     nats.process = None;

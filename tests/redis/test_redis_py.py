@@ -30,7 +30,7 @@ class Protocol(WithServer):
         self.assertIn(text, str(caught.exception))
 
     def expires_in(self, key, seconds):
-        """The key has got this TTL at some time of this test."""
+        """Asserts that the TTL of the key is `seconds`, less at most the time that this test has taken."""
         ttl = self.redis.ttl(key)
         self.assertIn(ttl, range(seconds - 1 - int(time.time() - self.began), seconds + 1))
 

@@ -167,7 +167,7 @@ impl ClientList {
                 _ => return Err("ERR syntax error".to_owned()),
             }
         }
-        // Removed at once, as in Redis: their tasks end later.
+        // Killed clients leave the list at once, as in Redis, although their tasks end later.
         let mut all = self.all.lock();
         let named = all.extract_if(.., |_, client| {
             wanted.is_none_or(|id| id == client.id)

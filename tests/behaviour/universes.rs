@@ -129,6 +129,10 @@ async fn commits_are_kept_and_gone_back_to_by_any_of_their_names() {
     assert_eq!(same["stats"]["changed"], 0);
     let tags = ask(&mut peer, "universe:tags", json!(null)).await;
     assert_eq!(tags["tags"], json!([{ "name": "v1", "commitId": kept[0]["commitId"] }]));
+    assert_eq!(ask(&mut peer, "universe:tags", json!({ "name": "v1" })).await, tags);
+    for filter in [json!({ "name": "v" }), json!({ "name": "v1", "commits": [] })] {
+        assert_eq!(ask(&mut peer, "universe:tags", filter).await["total"], 0);
+    }
     ask(&mut peer, "universe:tag", json!({ "name": "v1", "delete": true })).await;
     let (code, ..) = refused(&mut peer, "universe:restore", json!({ "universe": id, "to": "v1" })).await;
     assert_eq!(code, "SNAPSHOT_NOT_FOUND");

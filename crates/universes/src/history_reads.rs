@@ -95,7 +95,8 @@ impl Universes {
         })
     }
 
-    fn tagged(&self, name: &str) -> Option<ContentId> {
+    /// Returns the commit that a tag names.
+    pub fn tagged(&self, name: &str) -> Option<ContentId> {
         self.shared().published().tagged(name)
     }
 

@@ -146,11 +146,13 @@ pub(super) async fn tags(
     let limit = limit.or(Some(usize::MAX));
     let mut page = PageFilter::new(Some(PageParams { offset, limit, ..PageParams::default() }));
     let tag = |(name, commit): (String, ContentId)| UniverseTag { name, commit_id: commit.to_string() };
-    let is_wanted = |tag: &UniverseTag| {
-        name.as_ref().is_none_or(|name| *name == tag.name)
-            && commits.as_ref().is_none_or(|commits| commits.contains(&tag.commit_id))
+    let is_wanted =
+        |tag: &UniverseTag| commits.as_ref().is_none_or(|commits| commits.contains(&tag.commit_id));
+    let named = match name {
+        Some(name) => Vec::from_iter(deps.universes.tagged(&name).map(|commit| (name, commit))),
+        None => deps.universes.tags(),
     };
-    let wanted = deps.universes.tags().into_iter().map(tag).filter(is_wanted);
+    let wanted = named.into_iter().map(tag).filter(is_wanted);
     Ok(UniverseTags { tags: wanted.filter(|tag| page.takes(&tag.name)).collect(), total: page.total })
 }
 

@@ -79,6 +79,12 @@ class Proxy:
         for writer in self.writers:
             writer.transport.pause_reading()
 
+    def freeze_responses(self) -> None:
+        """Lets nothing from the server through the open connections any more."""
+        for writer in self.writers:
+            if writer.get_extra_info("peername")[1] == self.target:
+                writer.transport.pause_reading()
+
     def cut(self) -> None:
         for writer in list(self.writers):
             writer.transport.abort()

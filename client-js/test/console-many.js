@@ -13,7 +13,7 @@ export async function times(count, call, atOnce = 500) {
   for (let at = 0; at < count; at += atOnce) await Promise.all(list(Math.min(atOnce, count - at), (number) => call(at + number)));
 }
 
-/** Disables fsync: the audit log has no group commit, so each audited change would wait for one. */
+/** Disables fsync: each audited change of one caller would wait for one. */
 const UNFLUSHED = { HELIOS__STORE__SYNC_MODE: 'none' };
 
 /** Starts a server without rate limits. Returns it, and a client of its administrator. */

@@ -1,5 +1,5 @@
 //! Writes that pass the backlog of a full queue. They are for writers that all users wait for, and
-//! that have one request under way at a time: nothing else bounds them.
+//! that limit their requests under way themselves: nothing else bounds them.
 
 use tokio::sync::oneshot;
 
@@ -11,7 +11,7 @@ use super::queue::WriterMessage;
 use super::reply_batching::ReplyTo;
 
 impl Store {
-    /// Like [`Store::commit`], even if the queue is full. Call it for one commit at a time.
+    /// Like [`Store::commit`], even if the queue is full. Call it for few commits at a time.
     ///
     /// # Errors
     /// If the disk fails or the store is closed.

@@ -10,7 +10,7 @@ use super::roles::ROLES_MAX;
 use super::throttle::QueuedAttempt;
 use super::validation::{fold_name, name_problem, password_problem};
 use super::{Accounts, NewUser, PlannedChange, secret};
-use crate::audit::{AuditCaller, AuditEntry};
+use crate::audit::{AuditCaller, AuditEntry, LockMode};
 use crate::error::StoreFailure;
 use base::UserId;
 use identity::AccessClaims;
@@ -84,7 +84,7 @@ impl Accounts {
         let password_hash = self.0.hasher.for_caller(caller).hash(password).await?;
         let user = User {
             id: UserId::generate(),
-            username: name,
+            username: name.clone(),
             password_hash,
             salt: String::new(),
             created_at: self.now_ms(),
@@ -92,7 +92,8 @@ impl Accounts {
             generation: 0,
             disabled: false,
         };
-        self.change(caller, move |me, view| {
+        // Shared: only another user of this name conflicts with it.
+        self.change_in(LockMode::Shared, caller, Some(&name), move |me, view| {
             me.check_new(view, &user.username, &roles)?;
             let commands = vec![
                 put(user_key(user.id), &user),
@@ -133,7 +134,8 @@ impl Accounts {
     ) -> Result<LoginResult, AccountError> {
         let user = self.check_password(caller, "auth.login", name, password).await?;
         let (caller, address) = (caller.named(&user.username, user.id), caller.address);
-        self.change(&caller, move |me, view| {
+        // Shared: only the next login of this user reads what it writes.
+        self.change_in(LockMode::Shared, &caller, None, move |me, view| {
             // The current record: the user may have been disabled while the password was verified.
             let user = me.reload_user(view, &user)?;
             let entry = AuditEntry::done("auth.login", target(&user));

@@ -56,9 +56,9 @@ use self::hasher::PasswordHasher;
 use self::setup::SetupCode;
 use self::throttle::LoginThrottle;
 use super::KeyRing;
-use super::audit::{AuditCaller, AuditEntry, AuditLog};
+use super::audit::{AuditCaller, AuditEntry, AuditLog, LockMode};
 use identity::Principal;
-use store::{AtomicCommit, Command, CommitOutcome, Store, StoreError, View};
+use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, Store, StoreError, View};
 
 /// The accounts of a server. Clones share them.
 #[derive(Clone, Debug)]
@@ -184,16 +184,30 @@ impl Accounts {
         caller: &AuditCaller,
         plan: impl FnOnce(&Self, &View) -> Result<PlannedChange<T>, AccountError> + Send + 'static,
     ) -> Result<T, AccountError> {
+        self.change_in(LockMode::Exclusive, caller, None, plan).await
+    }
+
+    /// As [`Self::change`], in either mode of the lock. The commit fails if a user has `new_name`
+    /// by then.
+    async fn change_in<T: Send + 'static>(
+        &self,
+        mode: LockMode,
+        caller: &AuditCaller,
+        new_name: Option<&str>,
+        plan: impl FnOnce(&Self, &View) -> Result<PlannedChange<T>, AccountError> + Send + 'static,
+    ) -> Result<T, AccountError> {
         let (me, (sender, given)) = (self.clone(), oneshot::channel());
+        let is_free =
+            |name| Check { key: records::username_key(name).into(), condition: Condition::IfAbsent };
+        let checks = Vec::from_iter(new_name.map(is_free));
         let plan = move |view: &View| {
             me.check_authorization()?;
             let PlannedChange { entry, commands, result } = plan(&me, view)?;
             // The caller may have stopped waiting; the change is committed all the same.
             let _ = sender.send((result, commands.is_empty()));
-            let commit = AtomicCommit { commands, ..AtomicCommit::default() };
-            Ok::<_, AccountError>((entry, commit))
+            Ok::<_, AccountError>((entry, AtomicCommit { checks, commands, keep_going: false }))
         };
-        match self.0.audit.commit(caller, plan).await? {
+        match self.0.audit.commit_in(mode, caller.clone(), Box::new(plan)).await? {
             CommitOutcome::Done { revision, .. } => {
                 let (result, only_recorded) = given.await.map_err(|_| AccountError::Internal)?;
                 if !only_recorded {
@@ -201,8 +215,7 @@ impl Accounts {
                 }
                 Ok(result)
             }
-            // Only the head of the audit log is checked, and only another process can have changed
-            // it.
+            CommitOutcome::Conflict { check: 0, .. } if new_name.is_some() => Err(AccountError::NameTaken),
             CommitOutcome::Conflict { .. } => {
                 Err(AccountError::Conflict("another process writes to the audit log"))
             }

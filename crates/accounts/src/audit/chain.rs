@@ -1,21 +1,16 @@
 //! The writer of the audit log: it appends records in order, and each contains the hash of the one
 //! before (hash chain).
 
-use std::borrow::Cow;
-use std::sync::Arc;
+use tokio::sync::OwnedRwLockWriteGuard;
 
-use serde::{Deserialize, Serialize};
-use tokio::sync::{Mutex, OwnedMutexGuard};
-
-use super::record::{AuditCaller, AuditEntry, AuditRecord, hash, no_hash};
+use super::head::{AuditHead, append};
+use super::key_of;
+use super::lock::{AuditLock, LockMode};
+use super::record::{AuditCaller, AuditEntry, AuditRecord};
 use super::segments::{SegmentReader, Segments};
-use super::{HEAD, key_of};
 use crate::error::StoreFailure;
 use base::Bulkhead;
-use store::{
-    AtomicCommit, Check, Command, CommandError, CommitOutcome, Condition, Headroom, Store, StoreError, Value,
-    View,
-};
+use store::{AtomicCommit, CommandError, CommitOutcome, Headroom, Store, StoreError, View};
 
 /// Boxed, so that a task is not compiled again for each kind of change.
 type Plan<E> = Box<dyn FnOnce(&View) -> Result<(AuditEntry, AtomicCommit), E> + Send>;
@@ -28,8 +23,7 @@ pub struct AuditLog {
     keep: u64,
     /// How long sealed segments are kept, in milliseconds; 0 is forever.
     keep_ms: u64,
-    /// Held while a record is appended, because the next one needs its hash.
-    write_lock: Arc<Mutex<()>>,
+    pub(super) lock: AuditLock,
     /// Lets one commit of each caller wait for the lock: a flood must not delay a revocation.
     turns: Bulkhead,
 }
@@ -37,52 +31,12 @@ pub struct AuditLog {
 /// Actions that every user may take in a full store, as long as there is a credential to end.
 const REVOCATIONS: [&str; 4] = ["auth.logout", "auth.logout_everywhere", "auth.refresh.reused", "key.revoke"];
 
-/// The head of the log: its last record, and where store and segments begin.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct AuditHead {
-    /// The number of the last record.
-    pub(super) number: u64,
-    /// Its hash.
-    pub(super) hash: String,
-    /// The number of the first record in the store.
-    pub(super) first: u64,
-    /// The hash of the record before that one, which is in a segment.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) before: Option<String>,
-    /// The number of the oldest record that is kept, in the store or in a segment; 0 means `first`.
-    #[serde(default, skip_serializing_if = "is_zero")]
-    pub(super) oldest: u64,
-}
-
-#[allow(clippy::trivially_copy_pass_by_ref, reason = "serde asks for it")]
-fn is_zero(number: &u64) -> bool {
-    *number == 0
-}
-
-impl AuditHead {
-    /// Reads the head from a version of the store, with the version of its entry. An unreadable
-    /// head counts as a missing one here; verification reports it.
-    pub(super) fn of(view: &View) -> (Self, u64) {
-        let entry = view.get(HEAD);
-        let head = entry.and_then(|entry| serde_json::from_slice(entry.value.as_bytes()).ok());
-        let head =
-            head.unwrap_or_else(|| Self { number: 0, hash: no_hash(), first: 1, before: None, oldest: 0 });
-        (head, entry.map_or(0, |entry| entry.version))
-    }
-
-    /// The number of the oldest record that is kept.
-    pub(super) fn oldest(&self) -> u64 {
-        if self.oldest == 0 { self.first } else { self.oldest }
-    }
-}
-
 impl AuditLog {
     /// Opens the audit log of a store. The last `keep` records stay in the store.
     /// [`AuditLog::run_maintenance`] moves older ones to sealed segments, which are kept for
     /// `keep_ms` milliseconds, or forever if that is 0.
     pub fn new(store: &Store, keep: u64, keep_ms: u64) -> Self {
-        Self { store: store.clone(), keep, keep_ms, write_lock: Arc::default(), turns: Bulkhead::new(1) }
+        Self { store: store.clone(), keep, keep_ms, lock: AuditLock::new(), turns: Bulkhead::new(1) }
     }
 
     pub(super) fn store(&self) -> &Store {
@@ -102,8 +56,8 @@ impl AuditLog {
     }
 
     /// Locks the log: no record is written until the guard is dropped.
-    pub async fn write_lock(&self) -> OwnedMutexGuard<()> {
-        Arc::clone(&self.write_lock).lock_owned().await
+    pub async fn write_lock(&self) -> OwnedRwLockWriteGuard<()> {
+        self.lock.exclusive().await
     }
 
     /// The current version of the store.
@@ -111,15 +65,18 @@ impl AuditLog {
         self.store.view()
     }
 
-    /// Appends a record of an action that changes nothing in the store.
+    /// Appends a record of an action that changes nothing in the store. The records of different
+    /// callers share a flush (group commit).
     ///
     /// # Errors
     /// If the record cannot be written.
     pub async fn record(&self, caller: &AuditCaller, entry: AuditEntry) -> Result<(), StoreError> {
-        self.record_with(caller, || entry).await
+        let plan = |_: &View| Ok::<_, StoreError>((entry, AtomicCommit::default()));
+        written(self.commit_in(LockMode::Shared, caller.clone(), Box::new(plan)).await?)
     }
 
-    /// As [`AuditLog::record`], with an entry that is made when it has its turn.
+    /// Appends the record of an action that follows it, with an entry that is made when it has its
+    /// turn. It shares no flush, so that such actions begin in the order of their records.
     ///
     /// # Errors
     /// If the record cannot be written.
@@ -137,18 +94,15 @@ impl AuditLog {
     /// # Errors
     /// If the records cannot be written.
     pub async fn record_all(&self, mut all: Vec<(AuditCaller, AuditEntry)>) -> Result<(), StoreError> {
-        self.exclusively(async move |audit| {
+        let (lock, audit) = (self.lock.acquire(LockMode::Shared, &self.store).await, self.clone());
+        run_to_completion(lock, async move {
             let view = audit.store.view();
             all.retain(|(caller, entry)| audit.check_room(&view, caller, entry).is_ok());
             if all.is_empty() {
                 return Ok(());
             }
-            written(
-                audit
-                    .store
-                    .commit_with_priority(audit.with_records(&view, all, AtomicCommit::default()))
-                    .await?,
-            )
+            let commit = AtomicCommit { commands: vec![append(all)], ..AtomicCommit::default() };
+            written(audit.store.commit_with_priority(commit).await?)
         })
         .await
     }
@@ -164,43 +118,32 @@ impl AuditLog {
         caller: &AuditCaller,
         plan: impl FnOnce(&View) -> Result<(AuditEntry, AtomicCommit), E> + Send + 'static,
     ) -> Result<CommitOutcome, E> {
-        self.commit_boxed(caller.clone(), Box::new(plan)).await
+        self.commit_in(LockMode::Exclusive, caller.clone(), Box::new(plan)).await
     }
 
-    async fn commit_boxed<E: From<StoreFailure> + Send + 'static>(
+    /// As [`AuditLog::commit`], in either mode of the lock. Commits of one caller never overlap.
+    pub(crate) async fn commit_in<E: From<StoreFailure> + Send + 'static>(
         &self,
+        mode: LockMode,
         caller: AuditCaller,
         plan: Plan<E>,
     ) -> Result<CommitOutcome, E> {
         let network = caller.address.filter(|_| caller.name.is_none()).map(base::network);
-        let _turn = self.turns.acquire((caller.user, &caller.name, network)).await;
-        self.exclusively(async move |audit| {
+        let turn = self.turns.acquire((caller.user, &caller.name, network)).await;
+        let (lock, audit) = (self.lock.acquire(mode, &self.store).await, self.clone());
+        run_to_completion((lock, turn), async move {
             let view = audit.store.view();
-            let (entry, commit) = plan(&view)?;
+            let (entry, mut commit) = plan(&view)?;
             if (commit.commands.is_empty() || !REVOCATIONS.contains(&entry.action))
                 && let Err(refusal) = audit.check_room(&view, &caller, &entry)
             {
                 return Ok(CommitOutcome::Refused { command: 0, refusal });
             }
-            let commit = audit.with_records(&view, vec![(caller, entry)], commit);
+            commit.commands.push(append(vec![(caller, entry)]));
+            mode.fence(&view, &mut commit);
             audit.store.commit_with_priority(commit).await.map_err(|error| StoreFailure(error).into())
         })
         .await
-    }
-
-    /// Runs a write under the lock, to its end even if the caller stops waiting.
-    async fn exclusively<T, E, F>(&self, write: impl FnOnce(Self) -> F) -> Result<T, E>
-    where
-        T: Send + 'static,
-        E: From<StoreFailure> + Send + 'static,
-        F: Future<Output = Result<T, E>> + Send + 'static,
-    {
-        let (write_lock, write) = (self.write_lock().await, write(self.clone()));
-        let carried = tokio::spawn(async move {
-            let _guard = write_lock;
-            write.await
-        });
-        carried.await.unwrap_or_else(|_| Err(StoreFailure(StoreError::Closed).into()))
     }
 
     fn check_room(&self, view: &View, caller: &AuditCaller, entry: &AuditEntry) -> Result<(), CommandError> {
@@ -212,35 +155,6 @@ impl AuditLog {
             return Err(refusal);
         }
         Ok(())
-    }
-
-    fn with_records(
-        &self,
-        view: &View,
-        all: Vec<(AuditCaller, AuditEntry)>,
-        mut commit: AtomicCommit,
-    ) -> AtomicCommit {
-        let (mut head, version) = AuditHead::of(view);
-        for (caller, AuditEntry { action, target, before, after, done }) in all {
-            head.number += 1;
-            let record = AuditRecord {
-                number: head.number,
-                at: self.store.now_ms(),
-                caller,
-                action: Cow::Borrowed(action),
-                target,
-                done,
-                before: before.map(readable),
-                after: after.map(readable),
-                previous: head.hash,
-            };
-            let bytes = serde_json::to_vec(&record).unwrap_or_default();
-            head.hash = hash(&bytes);
-            commit.commands.push(Command::set(key_of(head.number), Value::json(bytes)));
-        }
-        commit.checks.push(Check { key: HEAD.into(), condition: Condition::IfVersion(version) });
-        commit.commands.push(Command::set(HEAD, Value::json(serde_json::to_vec(&head).unwrap_or_default())));
-        commit
     }
 
     /// Returns the newest records before the number `before` for which `fits` holds, and the number
@@ -276,6 +190,18 @@ impl AuditLog {
     }
 }
 
+/// Runs a write to its end and holds `guards` until then, even if the caller stops waiting.
+async fn run_to_completion<T: Send + 'static, E: From<StoreFailure> + Send + 'static>(
+    guards: impl Send + 'static,
+    write: impl Future<Output = Result<T, E>> + Send + 'static,
+) -> Result<T, E> {
+    let task = tokio::spawn(async move {
+        let _guards = guards;
+        write.await
+    });
+    task.await.unwrap_or_else(|_| Err(StoreFailure(StoreError::Closed).into()))
+}
+
 fn written(outcome: CommitOutcome) -> Result<(), StoreError> {
     match outcome {
         CommitOutcome::Done { .. } => Ok(()),
@@ -286,9 +212,3 @@ fn written(outcome: CommitOutcome) -> Result<(), StoreError> {
 
 /// The number of records that one call examines. A caller with a rare filter continues from there.
 const LOOKED_AT_MAX: usize = 20_000;
-
-/// Makes a text of a value that is too deep: a record that cannot be parsed breaks the chain.
-fn readable(value: serde_json::Value) -> serde_json::Value {
-    let text = value.to_string();
-    if base::is_json_too_deep(&text) { text.into() } else { value }
-}

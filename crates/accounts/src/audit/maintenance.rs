@@ -4,7 +4,8 @@ use std::io;
 use std::ops::Range;
 use std::time::Duration;
 
-use super::chain::{AuditHead, AuditLog};
+use super::chain::AuditLog;
+use super::head::AuditHead;
 use super::segments::{AuditSegment, SEGMENT, SEGMENT_BYTES};
 use super::{HEAD, key_of};
 use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, StoreError, Value, View};

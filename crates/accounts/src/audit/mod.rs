@@ -11,6 +11,8 @@
 
 mod chain;
 mod config_change;
+mod head;
+mod lock;
 mod maintenance;
 mod record;
 mod rollback;
@@ -18,6 +20,7 @@ mod segments;
 mod verify;
 
 pub use chain::AuditLog;
+pub(crate) use lock::LockMode;
 pub use record::{AuditCaller, AuditEntry, AuditRecord};
 pub use verify::{AuditVerification, AuditVerifyError, verify};
 

@@ -3,7 +3,7 @@
 
 use std::io;
 
-use super::chain::AuditHead;
+use super::head::AuditHead;
 use super::record::{AuditRecord, hash};
 use super::verify::AuditVerifyError;
 use store::ArchiveFiles;

@@ -4,7 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::chain::{AuditHead, AuditLog};
+use super::chain::AuditLog;
+use super::head::AuditHead;
 use super::record::{AuditRecord, hash, no_hash};
 use super::segments::Segments;
 use super::{HEAD, LOG, key_of};

@@ -198,13 +198,17 @@ fn time_flushes(path: &Path) -> std::io::Result<(Duration, Duration)> {
 
 fn server(url: &str, is_own: bool) -> Finding {
     const CHECK: &str = "server";
-    let answer = agent(is_own, Duration::from_secs(3)).get(format!("{url}/health")).call();
+    // A node waits 5 s for a leader before it says that it has none.
+    let answer = agent(is_own, Duration::from_secs(10)).get(format!("{url}/health")).call();
     let answer = answer.and_then(|mut answer| answer.body_mut().read_to_string());
     let health: serde_json::Value = match answer.map(|text| serde_json::from_str(&text)) {
         Ok(Ok(health)) => health,
         Err(reason) if !is_own => return error(CHECK, format!("{url} does not answer: {reason}")),
         _ => return warning(CHECK, format!("no server answers at {url}")),
     };
+    if let Some(refusal) = health["error"]["message"].as_str() {
+        return error(CHECK, format!("{url} refuses requests: {refusal}"));
+    }
     let (own, version) = (env!("CARGO_PKG_VERSION"), health["version"].as_str().unwrap_or("unknown"));
     let text = format!("{} at {url}, version {version}", health["status"].as_str().unwrap_or("unknown"));
     match (version == own, health["status"] == "healthy") {

@@ -64,6 +64,7 @@ pub use listen::{GatewayServer, listen};
 pub use metrics_port::MetricsPort;
 pub use mounted::MountedRoutes;
 pub use options::GatewayOptions;
+pub(crate) use problems::raw_unavailable;
 pub(crate) use public::lies_in;
 pub(crate) use read_barrier::ReadBarrier;
 pub use starting::StartingServer;

@@ -1,9 +1,9 @@
-//! Error responses for requests that match no route.
+//! Error responses for requests that match no route, or are refused before they reach one.
 
 use actix_web::http::StatusCode;
 use actix_web::http::header::{ALLOW, HeaderValue, UPGRADE};
 use actix_web::{HttpRequest, HttpResponse};
-use serde_json::json;
+use serde_json::{Value as Json, json};
 
 /// Answers 404, with a list of paths that exist.
 pub(super) fn not_found(request: &HttpRequest) -> HttpResponse {
@@ -27,9 +27,27 @@ pub(super) async fn method_not_allowed(request: HttpRequest) -> HttpResponse {
 }
 
 fn problem(status: StatusCode, code: &str, text: &str) -> HttpResponse {
-    let body = json!({
-        "error": { "code": code, "message": text },
-        "see": ["/health", "/ready", "/metrics", "/helios.js", "/docs", "WebSocket: / or /ws"],
-    });
+    let mut body = error_body(code, text);
+    body["see"] = json!(["/health", "/ready", "/metrics", "/helios.js", "/docs", "WebSocket: / or /ws"]);
     HttpResponse::build(status).json(body)
+}
+
+/// The error envelope of the REST API, without `meta`.
+pub(super) fn error_body(code: &str, text: &str) -> Json {
+    json!({ "status": "error", "error": { "code": code, "message": text } })
+}
+
+/// A whole 503 with an error envelope, for a connection that no HTTP server serves.
+pub(crate) fn raw_unavailable(code: &str, text: &str) -> String {
+    raw_response(StatusCode::SERVICE_UNAVAILABLE, &error_body(code, text))
+}
+
+/// A whole response that closes its connection, and asks to try again in a second.
+pub(super) fn raw_response(status: StatusCode, body: &Json) -> String {
+    let body = body.to_string();
+    format!(
+        "HTTP/1.1 {status}\r\ncontent-type: application/json\r\ncontent-length: {}\r\nretry-after: 1\r\n\
+         cache-control: no-store\r\nconnection: close\r\n\r\n{body}",
+        body.len()
+    )
 }

@@ -17,6 +17,7 @@ use actix_web::{HttpMessage, HttpResponse};
 use serde_json::json;
 
 use super::origin_policy::{OriginPolicy, authority, unknown_host};
+use super::problems::error_body;
 use super::state::GatewayState;
 
 /// Refuses forbidden cross-site requests, as middleware before all routes.
@@ -32,7 +33,8 @@ pub(super) async fn check<B: MessageBody + 'static>(
         return Ok(next.call(request).await?.map_into_left_body());
     };
     let id = request.extensions().get::<protocol::RequestId>().map(|id| id.as_str().to_owned());
-    let body = json!({ "error": { "code": code, "message": text, "request_id": id } });
+    let mut body = error_body(code, &text);
+    body["error"]["request_id"] = json!(id);
     let answer = HttpResponse::build(status).json(body);
     Ok(request.into_response(answer).map_into_right_body())
 }

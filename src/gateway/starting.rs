@@ -6,6 +6,7 @@ use std::net::TcpListener as StdListener;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
+use actix_web::http::StatusCode;
 use serde_json::json;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpListener;
@@ -14,7 +15,9 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::empty_event_stream;
+use super::problems::{raw_response, raw_unavailable};
 use listener::{ListenError, ListeningSocket, PendingConnections, ProxyProtocol};
+use protocol::ErrorCode;
 use store::AtlasMetrics;
 
 /// Clients at the same time, and how long each may take.
@@ -159,15 +162,24 @@ async fn answer(mut client: impl AsyncRead + AsyncWrite + Unpin, metrics: &Atlas
             count => head.extend_from_slice(&chunk[..count]),
         }
     }
-    let body = json!({ "status": "starting", "percent": percent(metrics) }).to_string();
-    let asks_for_life = head.starts_with(b"GET /livez ");
-    let status = if asks_for_life { "200 OK" } else { "503 Service Unavailable" };
-    let answer = format!(
-        "HTTP/1.1 {status}\r\ncontent-type: application/json\r\ncontent-length: {}\r\nretry-after: 1\r\ncache-control: no-store\r\nconnection: close\r\n\r\n{body}",
-        body.len()
-    );
-    client.write_all(empty_event_stream(&head).unwrap_or(answer).as_bytes()).await?;
-    client.shutdown().await
+    let answer = empty_event_stream(&head).unwrap_or_else(|| response(&head, percent(metrics)));
+    client.write_all(answer.as_bytes()).await?;
+    client.shutdown().await?;
+    // A socket that is closed with unread bytes is reset, and the client loses the answer.
+    tokio::io::copy(&mut client, &mut tokio::io::sink()).await.map(drop)
+}
+
+/// Probes get the progress, and all other requests an error as the REST API has them.
+fn response(head: &[u8], percent: i64) -> String {
+    let progress = json!({ "status": "starting", "percent": percent });
+    match head.split(|byte| b" ?".contains(byte)).nth(1).unwrap_or_default() {
+        b"/livez" => raw_response(StatusCode::OK, &progress),
+        b"/health" | b"/ready" | b"/readyz" => raw_response(StatusCode::SERVICE_UNAVAILABLE, &progress),
+        _ => {
+            let text = format!("the server is starting, and has read {percent} % of its store");
+            raw_unavailable(ErrorCode::StoreUnavailable.as_str(), &text)
+        }
+    }
 }
 
 #[cfg(test)]
@@ -205,6 +217,10 @@ mod tests {
             write!(page, "GET {path} HTTP/1.1\r\nAccept: text/event-stream\r\n\r\n").unwrap();
             assert!(io::read_to_string(page).unwrap().starts_with(&format!("HTTP/1.1 {status} ")));
         }
+        let login = ureq::post(format!("http://{}/api/v1/auth/login", listener.local_addr().unwrap()));
+        let mut login = login.config().http_status_as_error(false).build().send(vec![0; 8 << 20]).unwrap();
+        let body: serde_json::Value = serde_json::from_reader(login.body_mut().as_reader()).unwrap();
+        assert_eq!((login.status().as_u16(), &body["error"]["code"]), (503, &json!("STORE_UNAVAILABLE")));
         let [mut slow, mut quick] =
             [(); 2].map(|()| std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap());
         let is_answered = |client: &mut std::net::TcpStream| {

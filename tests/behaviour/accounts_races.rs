@@ -135,6 +135,25 @@ async fn a_stream_ends_although_its_reader_may_still_see_how_the_topic_is_used()
 }
 
 #[tokio::test]
+async fn a_poll_whose_login_has_ended_gets_an_error_like_any_other() {
+    let server = server_with(|config| {
+        config.topics.namespaces.insert("news".into(), NamespaceOptions::open());
+    });
+    let ann = with(&server, &text(&logged_in(&server, "ann").await["accessToken"]));
+    let position = text(&ann.get("/api/v1/topics/news:a/poll").await.1["position"]);
+    until("that one has ended", || server.hub().subscribers("news:a") == 0).await;
+    let next = format!("/api/v1/topics/news:a/poll?since={position}");
+    let ((status, answer), ()) = tokio::join!(ann.get(&next), async {
+        until("it waits", || server.hub().subscribers("news:a") == 1).await;
+        assert_eq!(ann.post("/api/v1/rpc/auth:logout", json!({})).await.0, 200);
+        // The permission is checked at most once a second.
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        server.hub().publish(PublishRequest::new("news:a", Payload::json(&1).unwrap())).await.unwrap();
+    });
+    assert_eq!((status, &answer["status"]), (401, &json!("error")), "{answer}");
+}
+
+#[tokio::test]
 async fn the_later_fields_of_a_mutation_do_not_run_with_revoked_credentials() {
     let server = server_with(|config| config.graphql.enabled = true);
     let token = text(&logged_in(&server, "ann").await["accessToken"]);

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use helios::client::{Client, ClientOptions};
+use helios::client::{Client, ClientOptions, ConnectError};
 use serde_json::{Value, json};
 
 use crate::cluster_nodes::{Cluster, LATE_ELECTIONS, ask, wait_for};
@@ -86,6 +86,27 @@ fn a_crowd_that_does_nothing_leaves_a_node_its_files() {
     }
     assert_eq!(cluster.leader(), leader);
     assert!((0..3).all(|number| cluster.ask(number, "GET k") == "$1 0"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_without_a_leader_tells_http_clients_websockets_and_the_doctor_why() {
+    let mut cluster = Cluster::start("serve", "");
+    let leader = cluster.leader();
+    cluster.kill((leader + 1) % 3);
+    cluster.kill(leader);
+    let (alone, options) =
+        ((leader + 2) % 3, ClientOptions { timeout: PATIENCE, ..ClientOptions::default() });
+    let url = cluster.url(alone);
+    let socket = tokio::spawn(async move { Client::connect(&url, &options).await.err() });
+    let web = format!("http://{}", cluster.members[alone].web);
+    let doctor = std::thread::spawn(move || crate::backups::run(&["doctor", "--url", &web], "").1);
+    let (status, body) = cluster.http(alone, "POST /api/v1/auth/login", "", &json!({})).unwrap();
+    assert_eq!((status, &body["status"]), (503, &json!("error")), "{body}");
+    assert_eq!(body["error"]["code"], "STORE_UNAVAILABLE");
+    let Some(ConnectError::Refused { text, .. }) = socket.await.unwrap() else { panic!("not refused") };
+    assert!(!text.is_empty() && !text.starts_with('{'), "{text}");
+    let findings = doctor.join().unwrap();
+    assert!(findings.contains("refuses requests: "), "{findings}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -137,7 +137,7 @@ pub enum ConnectError {
         status: StatusCode,
         /// The response headers.
         headers: Box<HeaderMap>,
-        /// The response body.
+        /// The response body; of an error envelope, its message.
         text: String,
     },
     /// The message that resumes the session could not be sent.
@@ -172,7 +172,10 @@ pub(super) async fn connect(url: &str, options: &ClientOptions) -> Result<(Socke
     let unreachable = |source: tungstenite::Error| match source {
         tungstenite::Error::Http(answer) => {
             let text = answer.body().as_deref().map(String::from_utf8_lossy).unwrap_or_default();
-            let (status, text) = (answer.status(), text.trim_end().to_owned());
+            // A refusal before the handshake was read has the error envelope of the REST API.
+            let envelope: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
+            let text = envelope["error"]["message"].as_str().unwrap_or(text.trim_end()).to_owned();
+            let status = answer.status();
             ConnectError::Refused { status, headers: Box::new(answer.headers().clone()), text }
         }
         other => ConnectError::Unreachable { url: url.to_owned(), source: Box::new(other) },

@@ -8,10 +8,13 @@ use ::cluster::{AdminRequest, Administrator, ClientPort, ClusterNode, Relay};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use listener::PendingConnections;
+use protocol::ErrorCode;
 use redis::{AtlasOptions, ClientRelay, ClientStream, Forwarding, PeerRequest};
 use serde::de::IgnoredAny;
 use serde_json::{Value as Json, json};
 use tokio_util::sync::CancellationToken;
+
+use crate::gateway::raw_unavailable;
 
 /// Takes Redis clients to the leader, and looks after its nodes for them.
 #[derive(Clone, Debug)]
@@ -71,11 +74,9 @@ impl ClientRelay for PortRelay {
 pub(super) fn refusal(port: ClientPort, error: &io::Error) -> String {
     match port {
         ClientPort::Store => format!("-CLUSTERDOWN {error}; try again\r\n"),
-        ClientPort::Web | ClientPort::Console => format!(
-            "HTTP/1.1 503 Service Unavailable\r\ncontent-type: text/plain\r\nretry-after: 1\r\n\
-             connection: close\r\ncontent-length: {}\r\n\r\n{error}\n",
-            error.to_string().len() + 1
-        ),
+        ClientPort::Web | ClientPort::Console => {
+            raw_unavailable(ErrorCode::StoreUnavailable.as_str(), &error.to_string())
+        }
     }
 }
 

@@ -8,12 +8,12 @@ use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::header::RETRY_AFTER;
 use actix_web::middleware::Next;
 use actix_web::{Error, HttpResponse};
-use serde_json::json;
 
 use super::memory::REQUEST_BYTES;
 use super::metered_body::MeteredBody;
 use super::{HttpConnection, MemoryReservation};
 use crate::gateway::event_source::replace_unavailable;
+use crate::gateway::problems::error_body;
 
 /// Paths that are also answered in reserved slots.
 const ALWAYS_ANSWERED: [&str; 5] = ["/health", "/livez", "/ready", "/readyz", "/metrics"];
@@ -57,7 +57,6 @@ pub(in super::super) async fn shed_load<B: MessageBody + 'static>(
 }
 
 fn too_many() -> HttpResponse {
-    let text = "too many connections or requests: try again soon";
-    let body = json!({ "error": { "code": "TOO_MANY_CONNECTIONS", "message": text } });
+    let body = error_body("TOO_MANY_CONNECTIONS", "too many connections or requests: try again soon");
     HttpResponse::ServiceUnavailable().insert_header((RETRY_AFTER, "1")).json(body)
 }

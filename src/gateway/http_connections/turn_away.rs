@@ -6,9 +6,7 @@ use actix_codec::{AsyncRead, AsyncWrite};
 use futures_util::FutureExt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-const ANSWER: &[u8] = b"HTTP/1.1 503 Service Unavailable\r\nretry-after: 1\r\nconnection: close\r\n\
-content-type: application/json\r\ncontent-length: 95\r\n\r\n\
-{\"error\":{\"code\":\"TOO_MANY_CONNECTIONS\",\"message\":\"too many open connections: try again soon\"}}";
+use crate::gateway::raw_unavailable;
 
 /// The answer fits into the empty buffer of the socket, so a client cannot delay this.
 const WRITE_TIMEOUT: Duration = Duration::from_millis(100);
@@ -20,8 +18,9 @@ const READS_MAX: usize = 1_024;
 /// Answers 503 and closes the connection. It does not wait for the client: that would keep a place
 /// that others need.
 pub(in super::super) async fn turn_away<T: AsyncRead + AsyncWrite + Unpin>(mut io: T) {
+    let answer = raw_unavailable("TOO_MANY_CONNECTIONS", "too many open connections: try again soon");
     let answered = async {
-        io.write_all(ANSWER).await?;
+        io.write_all(answer.as_bytes()).await?;
         io.shutdown().await
     };
     let _ = tokio::time::timeout(WRITE_TIMEOUT, answered).await;
@@ -31,18 +30,5 @@ pub(in super::super) async fn turn_away<T: AsyncRead + AsyncWrite + Unpin>(mut i
         if !matches!(io.read(&mut unread).now_or_never(), Some(Ok(1..))) {
             return;
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_length_is_that_of_the_body() {
-        let text = std::str::from_utf8(ANSWER).unwrap();
-        let (head, body) = text.split_once("\r\n\r\n").unwrap();
-        assert!(head.ends_with(&format!("content-length: {}", body.len())), "{}", body.len());
-        assert!(serde_json::from_str::<serde_json::Value>(body).is_ok());
     }
 }

@@ -23,13 +23,14 @@ struct ErrorAnswer {
     /// Always "error".
     status: String,
     error: ErrorBody,
-    meta: Meta,
+    /// Missing if the request was refused before it reached a route, as while the server starts.
+    meta: Option<Meta>,
 }
 
 /// The error.
 #[derive(JsonSchema)]
 struct ErrorBody {
-    /// A code of the error table, such as PERMISSION_DENIED.
+    /// A code such as PERMISSION_DENIED or TOO_MANY_CONNECTIONS.
     code: String,
     /// A message for people.
     message: String,

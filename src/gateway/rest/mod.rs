@@ -4,7 +4,7 @@
 //!
 //! `/api/v1/auth`, `/api/v1/kv`, `/api/v1/jobs` and `/admin` return bare objects; `/api/v1/rpc` and
 //! `/api/v1/publish` return `{status: "success", data, meta}`; every failure is `{status: "error",
-//! error: {code, message, details?}, meta}` with the status of the error table. Routes are rows of
+//! error: {code, message, details?}, meta?}` with the status of the error table. Routes are rows of
 //! `tables`, from which `openapi` also generates their description, with the types of their
 //! methods.
 

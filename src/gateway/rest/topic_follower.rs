@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Serialize;
-use serde_json::Value as Json;
 use serde_json::value::RawValue;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
@@ -38,7 +37,7 @@ pub(super) enum FollowedEvent {
     /// Nothing has happened for a while.
     Quiet,
     /// The client may not read the topic any more.
-    Refused(Json),
+    Refused(RestError),
     /// The server stops, or cannot check the permission now.
     Stopping,
     /// The client is gone.
@@ -159,7 +158,7 @@ impl TopicFollower {
                 return match self.rest.gateway.shared.drain_phase() {
                     DrainPhase::Refusing => FollowedEvent::Stopping,
                     _ if error.is_unavailable() => FollowedEvent::Stopping,
-                    _ => FollowedEvent::Refused(error.error_json()),
+                    _ => FollowedEvent::Refused(error),
                 };
             }
             if let Some(next) = self.unsent.pop_front() {

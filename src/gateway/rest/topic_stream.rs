@@ -129,9 +129,7 @@ async fn poll(rest: RestRequest, topic: Path<String>) -> Result<HttpResponse, Re
         match follower.next().await {
             FollowedEvent::Publication(_, text) => publications.extend(RawValue::from_string(text)),
             FollowedEvent::Gap(_, reason) => gap = Some(reason.to_string()),
-            FollowedEvent::Refused(error) => {
-                return Ok(bare(StatusCode::FORBIDDEN, &json!({ "error": error })));
-            }
+            FollowedEvent::Refused(error) => return Err(error),
             FollowedEvent::Quiet | FollowedEvent::Stopping | FollowedEvent::Gone => break,
         }
         if gap.is_some() || !follower.has_more() || publications.len() == POLL_MAX {
@@ -195,8 +193,8 @@ impl EventFormat {
             }
             FollowedEvent::Quiet => self.quiet(),
             FollowedEvent::Refused(error) => match self {
-                Self::ServerSentEvents => self.event(None, "error", &json!({ "error": error })),
-                Self::Lines => self.event(None, "error", error),
+                Self::ServerSentEvents => self.event(None, "error", &json!({ "error": error.error_json() })),
+                Self::Lines => self.event(None, "error", &error.error_json()),
             },
             FollowedEvent::Stopping => self.event(None, "end", &"\"the server stops\""),
             FollowedEvent::Gone => String::new(),

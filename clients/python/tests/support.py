@@ -50,6 +50,8 @@ class Proxy:
     async def start(self, port: int) -> "Proxy":
         self.target = port
         self.accepted = 0
+        # While this is set, it collects what the server sends, and clients do not get it.
+        self.withheld: bytearray | None = None
         self.writers: set[asyncio.StreamWriter] = set()
         self.server = await asyncio.start_server(self._accept, "127.0.0.1", 0)
         self.url = f"ws://127.0.0.1:{self.server.sockets[0].getsockname()[1]}/ws"
@@ -62,11 +64,14 @@ class Proxy:
         except OSError:
             return writer.close()
         self.writers |= {writer, upstream}
-        await asyncio.gather(self._copy(reader, upstream), self._copy(upstream_reader, writer))
+        await asyncio.gather(self._copy(reader, upstream), self._copy(upstream_reader, writer, to_client=True))
 
-    async def _copy(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _copy(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, to_client: bool = False) -> None:
         try:
             while data := await reader.read(65536):
+                if to_client and self.withheld is not None:
+                    self.withheld += data
+                    continue
                 writer.write(data)
                 await writer.drain()
         except OSError:
@@ -78,12 +83,6 @@ class Proxy:
         """Lets nothing through the open connections any more."""
         for writer in self.writers:
             writer.transport.pause_reading()
-
-    def freeze_responses(self) -> None:
-        """Lets nothing from the server through the open connections any more."""
-        for writer in self.writers:
-            if writer.get_extra_info("peername")[1] == self.target:
-                writer.transport.pause_reading()
 
     def cut(self) -> None:
         for writer in list(self.writers):

@@ -198,30 +198,22 @@ class ClientTest(unittest.IsolatedAsyncioTestCase):
         recoveries = []
         client = await self.client(proxy.url, on_recovery=recoveries.append)
         await until("there is a token", lambda: client._session.token)
-        observer = await self.client()
 
-        async def increment() -> int | str:
-            try:
-                return (await client.request("kv:increment", {"key": "n"}))["value"]
-            except RequestError as error:
-                return error.code
+        def increments() -> list[asyncio.Task]:
+            return [asyncio.create_task(client.request("kv:increment", {"key": "n"})) for _ in range(25)]
 
-        async def have_run() -> bool:
-            return (await observer.request("kv:get", {"key": "n"}) or {}).get("value") == 25
-
-        proxy.freeze_responses()
-        executed = [asyncio.create_task(increment()) for _ in range(25)]
-        await until("the first requests have run", have_run)
+        # The first half loses its responses, and the second half never reaches the server.
+        proxy.withheld = bytearray()
+        calls = increments()
+        await until("the server has answered", lambda: proxy.withheld.count(b"value") == 25)
         proxy.freeze()
-        lost = [asyncio.create_task(increment()) for _ in range(25)]
+        calls += increments()
         await self.server.kill()
         await self.server.start()
-        proxy.target = self.server.port
         proxy.cut()
-        # The server may have been killed between an increment and the commit of its response.
-        values = [value for value in await asyncio.gather(*executed) if value != "REQUEST_INTERRUPTED"]
-        self.assertEqual(sorted(values), sorted(set(values) & set(range(1, 26))))
-        self.assertEqual(sorted(await asyncio.gather(*lost)), list(range(26, 51)))
+        proxy.target, proxy.withheld = self.server.port, None
+        values = sorted([answer["value"] for answer in await asyncio.gather(*calls)])
+        self.assertEqual(values, list(range(1, 51)))
         self.assertTrue(recoveries[-1].recovered and recoveries[-1].same_session)
 
     async def test_a_worker_that_starts_again_under_its_name_runs_each_job_once(self) -> None:

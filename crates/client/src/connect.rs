@@ -137,7 +137,7 @@ pub enum ConnectError {
         status: StatusCode,
         /// The response headers.
         headers: Box<HeaderMap>,
-        /// The response body; of an error envelope, its message.
+        /// The response body, or its `error.message` if it is a JSON error.
         text: String,
     },
     /// The message that resumes the session could not be sent.

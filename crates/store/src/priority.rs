@@ -11,7 +11,7 @@ use super::queue::WriterMessage;
 use super::reply_batching::ReplyTo;
 
 impl Store {
-    /// Like [`Store::commit`], even if the queue is full. Call it for few commits at a time.
+    /// Like [`Store::commit`], even if the queue is full. The caller must bound its concurrency.
     ///
     /// # Errors
     /// If the disk fails or the store is closed.

@@ -75,8 +75,8 @@ impl AuditLog {
         written(self.commit_in(LockMode::Shared, caller.clone(), Box::new(plan)).await?)
     }
 
-    /// Appends the record of an action that follows it, with an entry that is made when it has its
-    /// turn. It shares no flush, so that such actions begin in the order of their records.
+    /// Records an action before it is taken. `entry` is called under the lock. The record shares no
+    /// flush, so that such actions begin in the order of their records.
     ///
     /// # Errors
     /// If the record cannot be written.

@@ -8,10 +8,10 @@ use tokio::sync::{OwnedRwLockWriteGuard, RwLock};
 use super::HEAD;
 use store::{AtomicCommit, Check, Command, Condition, Headroom, Store, Value, View};
 
-/// The most commits that hold the lock at a time. They pass the backlog of the store.
+/// The most commits that share the lock. The queue limit of the store does not apply to them.
 const SHARED_MAX: u32 = 64;
 
-/// The room in the store below which no commits share the lock: 16 KiB for each.
+/// The free bytes of the store below which the lock is always exclusive.
 const SHARED_ROOM_MIN: usize = 1 << 20;
 
 /// A store key without a value, which each exclusive commit writes.
@@ -20,16 +20,16 @@ const LAST_EXCLUSIVE: &[u8] = b"audit:last_exclusive";
 /// How a commit holds the lock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum LockMode {
-    /// With others, which it does not see and shares a flush with (group commit). Only for commits
-    /// that write nothing that the shared commit of another caller depends on.
+    /// The commit runs concurrently with other shared ones, and may share their flush (group
+    /// commit). It must write nothing that the shared commit of another caller depends on.
     Shared,
-    /// Alone: it sees all commits before it, and all after it see it.
+    /// The commit runs alone: it sees all earlier commits, and all later ones see it.
     Exclusive,
 }
 
 impl LockMode {
-    /// Makes a commit conflict if the view of its plan has missed one that it had to see. The lock
-    /// does not prevent that for a commit whose outcome was unknown when it was released.
+    /// Adds a version check, so that the commit fails if it was planned from a stale view. A view
+    /// is stale if an earlier commit released the lock with an unknown outcome, and then succeeded.
     pub(super) fn fence(self, view: &View, commit: &mut AtomicCommit) {
         let key = match self {
             Self::Shared => LAST_EXCLUSIVE,

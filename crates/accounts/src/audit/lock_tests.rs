@@ -1,4 +1,5 @@
-//! A test has one thread, so a commit that was planned is in the queue of the store.
+//! Tests of the lock of the audit log. Each has one thread, so a commit that was planned is in the
+//! queue of the store.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;

@@ -56,7 +56,7 @@ impl Storage {
             None => {
                 let deps = StoreDeps { clock, ..StoreDeps::default() };
                 let metrics_port = MetricsPort::bind(&config.telemetry)?;
-                let gateway = Some(listener);
+                let gateway = Some((listener, &config.gateway));
                 let starting = StartingServer::start(deps.metrics.group(), gateway, metrics_port.as_ref())?;
                 let store = Store::open(&config.store, deps)?;
                 drop(starting);

@@ -72,7 +72,8 @@ pub(super) fn add_headers<B>(response: &mut ServiceResponse<B>, allowed: &Allowe
     }
 }
 
-fn allow(
+/// Adds the CORS headers for a page of `origin`, if it is allowed.
+pub(super) fn allow(
     headers: &mut HeaderMap,
     origin: &HeaderValue,
     (allowed, authority): (&AllowedOrigins, Option<&str>),

@@ -10,7 +10,7 @@ use actix_web::http::header::{ACCEPT, CACHE_CONTROL};
 pub(super) const EVENTS: &str = "text/event-stream";
 
 /// The empty stream: an SSE comment. A blank line after it could reset the `Last-Event-ID`.
-const BODY: &str = ": the server is unavailable, try again\n";
+pub(super) const EMPTY_STREAM: &str = ": the server is unavailable, try again\n";
 
 /// Marks a response that stands for a 503.
 struct Unavailable;
@@ -28,27 +28,7 @@ pub(super) fn replace_unavailable(response: ServiceResponse) -> ServiceResponse 
     let mut empty = HttpResponse::Ok();
     empty.content_type(EVENTS).insert_header((CACHE_CONTROL, "no-store")).force_close();
     empty.extensions_mut().insert(Unavailable);
-    response.into_response(empty.body(BODY))
-}
-
-/// The empty stream as a raw response, for ports without an HTTP server; `None` unless `head` is
-/// the request of an `EventSource`. It has no data, so a page of any origin may read it.
-pub(crate) fn empty_event_stream(head: &[u8]) -> Option<String> {
-    let mut headers = [httparse::EMPTY_HEADER; 96];
-    let mut request = httparse::Request::new(&mut headers);
-    request.parse(head).ok()?;
-    let header = |name| {
-        let found = request.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name));
-        str::from_utf8(found?.value).ok()
-    };
-    let (origin, length) = (header("origin").unwrap_or("*"), BODY.len());
-    is_event_source(request.method?, request.path?.split('?').next()?, header("accept")).then(|| {
-        format!(
-            "HTTP/1.1 200 OK\r\ncontent-type: {EVENTS}\r\ncontent-length: {length}\r\n\
-             access-control-allow-origin: {origin}\r\naccess-control-allow-credentials: true\r\n\
-             cache-control: no-store\r\nconnection: close\r\n\r\n{BODY}"
-        )
-    })
+    response.into_response(empty.body(EMPTY_STREAM))
 }
 
 /// The status of a response for metrics and logs, where a refusal must not look like a success.
@@ -60,6 +40,6 @@ pub(super) fn reported_status<B>(response: &HttpResponse<B>) -> StatusCode {
 }
 
 /// Whether an `EventSource` requests the stream of a topic or a study, which it can open again.
-fn is_event_source(method: &str, path: &str, accept: Option<&str>) -> bool {
+pub(super) fn is_event_source(method: &str, path: &str, accept: Option<&str>) -> bool {
     method == "GET" && path.ends_with("/stream") && accept == Some(EVENTS)
 }

@@ -89,7 +89,8 @@ async fn admit<T: AsyncRead + AsyncWrite + Unpin>(
     match gateway.http.admit(peer.ip(), via.as_ref(), patience).await {
         Ok(socket) => Ok((HttpStream::new(io, socket).forwarded_by(via), Protocol::Http1, Some(peer))),
         Err(error) => {
-            turn_away(io).await;
+            let origins = gateway.web.get().http.clone();
+            turn_away(io, origins).await;
             Err(DispatchError::Io(error))
         }
     }

@@ -126,6 +126,11 @@ impl GatewayOptions {
         parse_blocks(&self.trusted_proxies)
     }
 
+    /// The origins of `cors_origin`. Invalid ones were rejected when the options were validated.
+    pub(crate) fn cors_origins(&self) -> AllowedOrigins {
+        AllowedOrigins::parse(self.cors_origin.split(',')).unwrap_or_default()
+    }
+
     /// Binds a port with the backlog, the TLS and the balancers of these options.
     pub(crate) fn bind(&self, address: SocketAddr) -> Result<ListeningSocket, ListenError> {
         let mut socket = ListeningSocket::bind(address, self.backlog, &self.tls)?;

@@ -34,8 +34,8 @@ enum Hosts {
 
 impl OriginPolicy {
     pub(super) fn new(options: &GatewayOptions, sockets: &[String]) -> Self {
+        let http = options.cors_origins();
         // Invalid values were rejected when the options were validated.
-        let http = AllowedOrigins::parse(options.cors_origin.split(',')).unwrap_or_default();
         let sockets = AllowedOrigins::parse(sockets.iter().map(String::as_str)).unwrap_or_default();
         // With TLS, a request under a foreign host name fails at the certificate.
         let any = options.tls.enabled() || options.hosts.iter().any(|host| host == "*");

@@ -36,18 +36,3 @@ fn problem(status: StatusCode, code: &str, text: &str) -> HttpResponse {
 pub(super) fn error_body(code: &str, text: &str) -> Json {
     json!({ "status": "error", "error": { "code": code, "message": text } })
 }
-
-/// A whole 503 with an error envelope, for a connection that no HTTP server serves.
-pub(crate) fn raw_unavailable(code: &str, text: &str) -> String {
-    raw_response(StatusCode::SERVICE_UNAVAILABLE, &error_body(code, text))
-}
-
-/// A whole response that closes its connection, and asks to try again in a second.
-pub(super) fn raw_response(status: StatusCode, body: &Json) -> String {
-    let body = body.to_string();
-    format!(
-        "HTTP/1.1 {status}\r\ncontent-type: application/json\r\ncontent-length: {}\r\nretry-after: 1\r\n\
-         cache-control: no-store\r\nconnection: close\r\n\r\n{body}",
-        body.len()
-    )
-}

@@ -14,8 +14,8 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::empty_event_stream;
-use super::problems::{raw_response, raw_unavailable};
+use super::{GatewayOptions, RawRequest};
+use base::AllowedOrigins;
 use listener::{ListenError, ListeningSocket, PendingConnections, ProxyProtocol};
 use protocol::ErrorCode;
 use store::AtlasMetrics;
@@ -38,28 +38,28 @@ pub struct StartingServer {
     closing: mpsc::Receiver<()>,
 }
 
-/// A socket, and what comes before HTTP on it.
-type Port = (StdListener, ProxyProtocol, Option<TlsAcceptor>);
+/// A socket, what comes before HTTP on it, and the pages that may read its responses.
+type Port = (StdListener, ProxyProtocol, Option<TlsAcceptor>, AllowedOrigins);
 
 impl StartingServer {
     /// Answers on the sockets that other servers are going to use: that of the gateway, with its
-    /// TLS, and that of the port for metrics.
+    /// TLS and CORS, and that of the port for metrics.
     ///
     /// # Errors
     /// If the thread cannot be started.
     pub fn start(
         metrics: Arc<AtlasMetrics>,
-        gateway: Option<&ListeningSocket>,
+        gateway: Option<(&ListeningSocket, &GatewayOptions)>,
         metrics_port: Option<&StdListener>,
     ) -> Result<Self, ListenError> {
         let own = |listener: &StdListener| listener.try_clone().map_err(ListenError::Start);
         let mut listeners = Vec::new();
-        if let Some(socket) = gateway {
+        if let Some((socket, options)) = gateway {
             let tls = socket.tls(&["http/1.1"]).map(|config| TlsAcceptor::from(Arc::new(config)));
-            listeners.push((own(&socket.tcp)?, socket.proxy_protocol.clone(), tls));
+            listeners.push((own(&socket.tcp)?, socket.proxy_protocol.clone(), tls, options.cors_origins()));
         }
         if let Some(listener) = metrics_port {
-            listeners.push((own(listener)?, ProxyProtocol::default(), None));
+            listeners.push((own(listener)?, ProxyProtocol::default(), None, AllowedOrigins::default()));
         }
         Self::serve(listeners, metrics).map_err(ListenError::Start)
     }
@@ -130,7 +130,11 @@ fn percent(metrics: &AtlasMetrics) -> i64 {
     (read * 100 / total.max(1)).min(99)
 }
 
-async fn serve((listener, balancers, tls): Port, metrics: &Arc<AtlasMetrics>, answering: &TaskTracker) {
+async fn serve(
+    (listener, balancers, tls, origins): Port,
+    metrics: &Arc<AtlasMetrics>,
+    answering: &TaskTracker,
+) {
     let Ok(listener) = TcpListener::from_std(listener) else { return std::future::pending().await };
     let clients = PendingConnections::new(CLIENTS_MAX);
     loop {
@@ -140,13 +144,13 @@ async fn serve((listener, balancers, tls): Port, metrics: &Arc<AtlasMetrics>, an
             continue;
         };
         let (metrics, clients) = (Arc::clone(metrics), clients.clone());
-        let (balancers, tls) = (balancers.clone(), tls.clone());
+        let (balancers, tls, origins) = (balancers.clone(), tls.clone(), origins.clone());
         answering.spawn(async move {
             let address = balancers.client_address(&mut client, address).await?;
             let answered = async move {
                 match tls {
-                    Some(tls) => answer(tls.accept(client).await?, &metrics).await,
-                    None => answer(client, &metrics).await,
+                    Some(tls) => answer(tls.accept(client).await?, &origins, &metrics).await,
+                    None => answer(client, &origins, &metrics).await,
                 }
             };
             clients.run(address.ip(), PATIENCE, answered).await
@@ -154,7 +158,11 @@ async fn serve((listener, balancers, tls): Port, metrics: &Arc<AtlasMetrics>, an
     }
 }
 
-async fn answer(mut client: impl AsyncRead + AsyncWrite + Unpin, metrics: &AtlasMetrics) -> io::Result<()> {
+async fn answer(
+    mut client: impl AsyncRead + AsyncWrite + Unpin,
+    origins: &AllowedOrigins,
+    metrics: &AtlasMetrics,
+) -> io::Result<()> {
     let (mut head, mut chunk) = (Vec::new(), [0; 1_024]);
     while !head.windows(4).any(|end| end == b"\r\n\r\n") && head.len() < 16 * 1_024 {
         match client.read(&mut chunk).await? {
@@ -162,7 +170,7 @@ async fn answer(mut client: impl AsyncRead + AsyncWrite + Unpin, metrics: &Atlas
             count => head.extend_from_slice(&chunk[..count]),
         }
     }
-    let answer = empty_event_stream(&head).unwrap_or_else(|| response(&head, percent(metrics)));
+    let answer = response(&RawRequest::parse(&head, origins), percent(metrics));
     client.write_all(answer.as_bytes()).await?;
     client.shutdown().await?;
     // A socket that is closed with unread bytes is reset, and the client loses the answer.
@@ -170,14 +178,14 @@ async fn answer(mut client: impl AsyncRead + AsyncWrite + Unpin, metrics: &Atlas
 }
 
 /// Probes get the progress, and all other requests an error as the REST API has them.
-fn response(head: &[u8], percent: i64) -> String {
+fn response(request: &RawRequest<'_>, percent: i64) -> String {
     let progress = json!({ "status": "starting", "percent": percent });
-    match head.split(|byte| b" ?".contains(byte)).nth(1).unwrap_or_default() {
-        b"/livez" => raw_response(StatusCode::OK, &progress),
-        b"/health" | b"/ready" | b"/readyz" => raw_response(StatusCode::SERVICE_UNAVAILABLE, &progress),
+    match request.path {
+        "/livez" => request.json(StatusCode::OK, &progress),
+        "/health" | "/ready" | "/readyz" => request.json(StatusCode::SERVICE_UNAVAILABLE, &progress),
         _ => {
             let text = format!("the server is starting, and has read {percent} % of its store");
-            raw_unavailable(ErrorCode::StoreUnavailable.as_str(), &text)
+            request.unavailable(ErrorCode::StoreUnavailable.as_str(), &text)
         }
     }
 }
@@ -189,18 +197,19 @@ mod tests {
     use telemetry::Metrics;
 
     use super::*;
-    use crate::gateway::GatewayOptions;
 
     #[test]
     fn clients_learn_how_far_the_start_is() {
-        let socket = GatewayOptions::default().bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let options =
+            GatewayOptions { cors_origin: "https://app.example".into(), ..GatewayOptions::default() };
+        let socket = options.bind(([127, 0, 0, 1], 0).into()).unwrap();
         let listener = &socket.tcp;
         let metrics = Metrics::new().group::<AtlasMetrics>();
         metrics.recovery_total_bytes.set(200);
         metrics.recovery_read_bytes.set(84);
         let monitored = StdListener::bind("127.0.0.1:0").unwrap();
         monitored.set_nonblocking(true).unwrap();
-        let starting = StartingServer::start(metrics, Some(&socket), Some(&monitored)).unwrap();
+        let starting = StartingServer::start(metrics, Some((&socket, &options)), Some(&monitored)).unwrap();
         let _idle = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         for port in [listener, &monitored] {
             for (path, status) in [("/ready", "503"), ("/health", "503"), ("/livez", "200")] {
@@ -218,9 +227,11 @@ mod tests {
             assert!(io::read_to_string(page).unwrap().starts_with(&format!("HTTP/1.1 {status} ")));
         }
         let login = ureq::post(format!("http://{}/api/v1/auth/login", listener.local_addr().unwrap()));
+        let login = login.header("origin", &options.cors_origin);
         let mut login = login.config().http_status_as_error(false).build().send(vec![0; 8 << 20]).unwrap();
         let body: serde_json::Value = serde_json::from_reader(login.body_mut().as_reader()).unwrap();
         assert_eq!((login.status().as_u16(), &body["error"]["code"]), (503, &json!("STORE_UNAVAILABLE")));
+        assert_eq!(login.headers()["access-control-allow-origin"], options.cors_origin);
         let [mut slow, mut quick] =
             [(); 2].map(|()| std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap());
         let is_answered = |client: &mut std::net::TcpStream| {

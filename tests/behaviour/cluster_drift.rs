@@ -115,6 +115,28 @@ fn a_fail_over_keeps_an_option_that_the_leader_got_by_a_restart_and_the_others_b
 }
 
 #[test]
+fn a_node_without_a_leader_answers_the_origins_that_a_leader_has_allowed() {
+    let (mut cluster, app) = (Cluster::start("serve", LATE_ELECTIONS), "https://app.example");
+    let alone = cluster.leader();
+    call(&cluster, alone, "config:apply", &json!({ "values": { "gateway.cors_origin": app } }));
+    cluster.kill((alone + 1) % 3);
+    cluster.kill((alone + 2) % 3);
+    let url = format!("http://{}/api/v1/kv/a", cluster.members[alone].web);
+    let ask = |origin| {
+        let answer = agent().get(&url).header("origin", origin).call().ok()?;
+        // At first, its server still answers, and names each request.
+        let is_refused = answer.status() == 503 && !answer.headers().contains_key("x-request-id");
+        is_refused.then(|| answer.headers().get("access-control-allow-origin").cloned())
+    };
+    let allowed = std::thread::scope(|scope| {
+        let pages = [app, "https://other.example"];
+        let asking = pages.map(|origin| scope.spawn(move || wait_for("it has no leader", || ask(origin))));
+        asking.map(|it| it.join().unwrap())
+    });
+    assert_eq!(allowed, [Some(app.parse().unwrap()), None]);
+}
+
+#[test]
 fn a_live_change_outlasts_the_purge_of_its_version() {
     let cluster = Cluster::start("serve", LATE_ELECTIONS);
     let first = cluster.leader();

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use helios::testing::TestServer;
 use serde_json::json;
 
+use crate::http::ask;
 use crate::rest::call;
 use crate::wait::until;
 
@@ -105,13 +106,15 @@ async fn a_caller_that_waits_for_places_takes_none_from_others() {
     assert!(answer.starts_with("HTTP/1.1 200") && begin.elapsed() < Duration::from_secs(5), "{answer}");
 }
 
+/// A request of a page that keeps its place for a minute.
+const SLOW: &str = "POST /api/v1/rpc/demo:slow HTTP/1.1\r\nhost: localhost\r\norigin: http://localhost\r\n\
+                    content-type: application/json\r\ncontent-length: 12\r\n\r\n{\"ms\":60000}";
+
 #[tokio::test]
 async fn a_caller_that_gets_no_place_is_told_so() {
     let server = server();
-    let slow = "POST /api/v1/rpc/demo:slow HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\n\
-                content-length: 11\r\n\r\n{\"ms\":9000}";
     // 24 places, 16 reserved ones, and 24 that wait: the oldest of those makes room for the next.
-    let all = crowd(&server, 80, slow, false);
+    let all = crowd(&server, 80, SLOW, false);
     all.iter().for_each(|stream| stream.set_nonblocking(true).unwrap());
     let answers = RefCell::new(vec![String::new(); all.len()]);
     until("16 are refused", || {
@@ -127,4 +130,24 @@ async fn a_caller_that_gets_no_place_is_told_so() {
     .await;
     let answers = answers.into_inner();
     assert!(answers.iter().all(|answer| answer.is_empty() || answer.starts_with("HTTP/1.1 503")));
+    for answer in answers.iter().filter(|answer| answer.contains("too many open connections")) {
+        assert!(answer.contains("access-control-allow-origin: http://localhost\r\n"), "{answer}");
+    }
+}
+
+#[tokio::test]
+async fn a_full_server_answers_a_preflight_so_that_the_page_gets_the_refusal() {
+    let server = server();
+    let _busy = crowd(&server, 24, SLOW, false);
+    until("all places are taken", || server.connection_metrics().in_flight.get() == 24).await;
+    let origin = server.http_url();
+    let (page, path) = ([("origin", origin)], "/api/v1/kv/a");
+    let ((preflight, allowed, _), (request, readable, _), (health_check, ..)) = tokio::join!(
+        ask(&server, "OPTIONS", path, &page),
+        ask(&server, "DELETE", path, &page),
+        ask(&server, "OPTIONS", path, &[]),
+    );
+    assert_eq!([preflight, request, health_check], [204, 503, 503]);
+    assert!(allowed["access-control-allow-methods"].contains("DELETE"));
+    assert_eq!(readable["access-control-allow-origin"], origin);
 }

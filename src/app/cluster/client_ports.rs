@@ -8,6 +8,7 @@ use std::time::Duration;
 use ::cluster::{ClientPort, Forwarded, Relay};
 use futures_util::TryFutureExt;
 use listener::{ListeningSocket, PendingConnections};
+use protocol::ErrorCode;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -15,9 +16,10 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::connection_limit::ConnectionLimit;
-use super::port_relay::refusal;
+use super::node_config::NodeConfig;
+use super::port_relay::cluster_down;
 use crate::app::shutdown::reconnect_window;
-use crate::gateway::{ClientAcceptor, GatewayOptions, empty_event_stream};
+use crate::gateway::{ClientAcceptor, GatewayOptions, RawRequest};
 
 /// How long a node that stops waits for the next client to move to another one, and for all of
 /// them. Our reverse proxy reuses an idle connection for a POST for a second.
@@ -102,6 +104,7 @@ impl ClientPortListener {
 #[derive(Clone)]
 pub(super) struct Clients {
     pub(super) relay: Relay,
+    pub(super) config: NodeConfig,
     /// Takes those that arrive while this node becomes the leader.
     pub(super) here: mpsc::Sender<Forwarded>,
     pub(super) running: TaskTracker,
@@ -166,8 +169,10 @@ impl Clients {
             accepted = Box::pin(acceptor.accept(stream, peer)) => accepted?,
             () = self.end.cancelled() => return Ok(()),
         };
-        let refusal = |error: &io::Error, request: &[u8]| {
-            empty_event_stream(request).unwrap_or_else(|| refusal(port, error))
+        let refusal = |error: &io::Error, request: &[u8]| match port {
+            ClientPort::Store => cluster_down(error),
+            ClientPort::Web | ClientPort::Console => RawRequest::parse(request, &self.config.cors_origins())
+                .unavailable(ErrorCode::StoreUnavailable.as_str(), &error.to_string()),
         };
         match self.relay.forward((stream, address), (port, &lingering), &self.end, refusal).await? {
             Some(stream) => {

@@ -119,7 +119,7 @@ impl ClusterServer {
         let early = metrics_port.is_none().then(|| bind_client_ports(&config)).transpose()?;
         let clients = config.atlas.address().map_or_else(String::new, |address| address.to_string());
         let deps = StoreDeps::default();
-        let gateway = early.as_ref().map(|(sockets, _)| &sockets.gateway);
+        let gateway = early.as_ref().map(|(sockets, _)| (&sockets.gateway, &config.gateway));
         let starting = StartingServer::start(deps.metrics.group(), gateway, metrics_port.as_ref())?;
         let (node, forwarded) =
             ClusterNode::start_with_leases(&config.cluster, &config.store, deps, &clients).await?;

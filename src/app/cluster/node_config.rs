@@ -4,7 +4,8 @@
 use std::sync::Arc;
 
 use ::cluster::{Administrator, ClusterNode};
-use base::Live;
+use base::{AllowedOrigins, Live};
+use parking_lot::Mutex;
 use store::Store;
 
 use crate::app::live_options::reload_telemetry;
@@ -17,6 +18,7 @@ pub(super) struct NodeConfig {
     own: Live<Config>,
     node: Administrator,
     store: Store,
+    cors_origins: Arc<Mutex<Option<(ConfigInputs, AllowedOrigins)>>>,
 }
 
 /// What [`NodeConfig::effective`] depends on, and is cheap to compare.
@@ -27,7 +29,12 @@ pub(super) struct ConfigInputs {
 
 impl NodeConfig {
     pub(super) fn new(own: Config, node: &ClusterNode) -> Self {
-        Self { own: Live::new(own), node: node.administrator(), store: node.store() }
+        Self {
+            own: Live::new(own),
+            node: node.administrator(),
+            store: node.store(),
+            cors_origins: Arc::default(),
+        }
     }
 
     /// What this node has read from its file, variables and flags.
@@ -38,6 +45,13 @@ impl NodeConfig {
     /// The same with the changes of leaders.
     pub(super) fn effective(&self) -> Config {
         self.own().as_changed_since(self.node.started_ms(), &self.store)
+    }
+
+    /// The effective `gateway.cors_origin`. Cached, because any client can make a node look it up.
+    pub(super) fn cors_origins(&self) -> AllowedOrigins {
+        let (mut cached, now) = (self.cors_origins.lock(), self.inputs());
+        cached.take_if(|(inputs, _)| *inputs != now);
+        cached.get_or_insert_with(|| (now, self.effective().gateway.cors_origins())).1.clone()
     }
 
     pub(super) fn inputs(&self) -> ConfigInputs {

@@ -8,13 +8,10 @@ use ::cluster::{AdminRequest, Administrator, ClientPort, ClusterNode, Relay};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use listener::PendingConnections;
-use protocol::ErrorCode;
 use redis::{AtlasOptions, ClientRelay, ClientStream, Forwarding, PeerRequest};
 use serde::de::IgnoredAny;
 use serde_json::{Value as Json, json};
 use tokio_util::sync::CancellationToken;
-
-use crate::gateway::raw_unavailable;
 
 /// Takes Redis clients to the leader, and looks after its nodes for them.
 #[derive(Clone, Debug)]
@@ -46,7 +43,7 @@ impl ClientRelay for PortRelay {
         address: SocketAddr,
         closing: &'a CancellationToken,
     ) -> Forwarding<'a> {
-        let refusal = |error: &io::Error, _: &[u8]| refusal(ClientPort::Store, error);
+        let refusal = |error: &io::Error, _: &[u8]| cluster_down(error);
         self.relay.forward((client, address), (ClientPort::Store, &self.lingering), closing, refusal).boxed()
     }
 
@@ -70,14 +67,9 @@ impl ClientRelay for PortRelay {
     }
 }
 
-/// What a client gets if the cluster has no leader.
-pub(super) fn refusal(port: ClientPort, error: &io::Error) -> String {
-    match port {
-        ClientPort::Store => format!("-CLUSTERDOWN {error}; try again\r\n"),
-        ClientPort::Web | ClientPort::Console => {
-            raw_unavailable(ErrorCode::StoreUnavailable.as_str(), &error.to_string())
-        }
-    }
+/// What a Redis client gets if the cluster has no leader.
+pub(super) fn cluster_down(error: &io::Error) -> String {
+    format!("-CLUSTERDOWN {error}; try again\r\n")
 }
 
 /// For each node its address and its part in the cluster.

@@ -272,7 +272,8 @@ impl Supervisor {
     /// dropped.
     fn forward_clients(&self, arriving: &Arriving) -> Result<(Clients, DropGuard), ClusterServerError> {
         let (running, end, closed) = (TaskTracker::new(), CancellationToken::new(), CancellationToken::new());
-        let clients = Clients { relay: self.node.relay(), here: arriving.sender(), running, end };
+        let (relay, config) = (self.node.relay(), self.config.clone());
+        let clients = Clients { relay, config, here: arriving.sender(), running, end };
         for listener in self.client_ports()? {
             tokio::spawn(listener.open(clients.clone(), closed.clone()));
         }

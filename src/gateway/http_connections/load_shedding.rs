@@ -5,7 +5,8 @@ use std::sync::Arc;
 use actix_http::ConnectionType;
 use actix_web::body::{BodySize, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
-use actix_web::http::header::RETRY_AFTER;
+use actix_web::http::Method;
+use actix_web::http::header::{ORIGIN, RETRY_AFTER};
 use actix_web::middleware::Next;
 use actix_web::{Error, HttpResponse};
 
@@ -38,6 +39,10 @@ pub(in super::super) async fn shed_load<B: MessageBody + 'static>(
     let may_be_refused = request.method().is_safe() || request.path() == "/ws";
     let mut has_room = |bytes| always || held.as_mut().is_none_or(|held| held.grow(bytes));
     let mut response = match (reserved && !always) || is_over_share || !has_room(REQUEST_BYTES) {
+        // After a CORS preflight that fails, a page sees a network error instead of the refusal.
+        true if request.method() == Method::OPTIONS && request.headers().contains_key(ORIGIN) => {
+            request.into_response(HttpResponse::NoContent().finish())
+        }
         true => request.into_response(too_many()),
         false => next.call(request).await?.map_into_boxed_body(),
     };

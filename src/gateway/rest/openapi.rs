@@ -18,7 +18,7 @@ use crate::gateway::validators;
 use session::dispatch::{Method, Registry};
 
 /// Error responses that any request may get.
-const FAILURES: [(&str, &str); 13] = [
+const FAILURES: [(&str, &str); 14] = [
     ("400", "The request is invalid"),
     ("401", "The credentials are missing or invalid"),
     ("403", "Permission denied; a missing permission is named"),
@@ -27,6 +27,7 @@ const FAILURES: [(&str, &str); 13] = [
     ("409", "The request conflicts with the current state, or its outcome is unknown"),
     ("410", "The history does not go back that far"),
     ("413", "The body or a value is too long"),
+    ("421", "The host name is unknown: see gateway.hosts"),
     ("429", "Rate limit exceeded: Retry-After says when to retry"),
     ("500", "The method failed"),
     ("503", "Temporarily unavailable"),

@@ -272,10 +272,11 @@ impl JobStep<'_> {
             // It was planned by a clock that was far behind.
             return self.plan(Some(&before), &mut schedule, at);
         }
-        let mut times = schedule.due_times(at, self.now_ms, STEP_BYTES_MAX.min(room_bytes / 2));
+        let times = schedule.due_times(at, self.now_ms, STEP_BYTES_MAX.min(room_bytes / 2));
         schedule.last_at = times.last().copied();
         if schedule.missed == MissedRunPolicy::Skip && late {
-            times.clear();
+            // A later time may be due too, and not be late.
+            return self.plan(Some(&before), &mut schedule, self.now_ms - LATE_MS - 1);
         }
         for _ in &times {
             // If even the reserve of the queue is full, the run is lost, and the log says so.

@@ -35,6 +35,19 @@ async fn large_missed_runs_do_not_stop_other_schedules() {
 }
 
 #[tokio::test]
+async fn skipping_missed_runs_keeps_one_that_is_not_late() {
+    for (late_ms, runs) in [(MINUTE_MS, 1), (MINUTE_MS + 1, 0)] {
+        let queue = queue_in(ByteSize::mib(1));
+        let fields = json!({ "cron": "*/10 * * * *", "missed": "skip" });
+        let third_ms = set_schedule(&queue, "s", fields).await.next_at.unwrap() + 20 * MINUTE_MS;
+        queue.store().clock().set_ms(third_ms + late_ms);
+        tokio::spawn(queue.clone().run_maintenance());
+        until(|| queue.schedules()[0].next_at > Some(third_ms)).await;
+        assert_eq!(fired(&queue), [runs]);
+    }
+}
+
+#[tokio::test]
 async fn one_step_does_not_build_the_missed_runs_of_all_schedules() {
     let queue = queue_in(ByteSize::mib(256));
     for name in ["a", "b", "c"] {

@@ -13,6 +13,9 @@ use uuid::Uuid;
 pub struct StarlingId(Uuid);
 
 impl StarlingId {
+    /// The upper bound of all ids.
+    pub const MAX: Self = Self(Uuid::max());
+
     /// Generates a new unique id.
     pub fn generate() -> Self {
         Self(Uuid::now_v7())

@@ -4,7 +4,7 @@
 //! is no leave. A user joins with the first session and leaves with the last one. Changes are
 //! collected into a presence diff; those that cancel out before the next diff are not reported.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
@@ -18,6 +18,8 @@ use base::StarlingId;
 pub(super) struct Presence {
     pub(super) sessions: BTreeMap<StarlingId, PresentSession>,
     pub(super) users: HashMap<Arc<str>, PresentUser, RandomState>,
+    /// The sessions of users that have a description, ordered by its time.
+    described: BTreeSet<(Arc<str>, u64, StarlingId)>,
     anonymous: usize,
     /// What has changed since the last diff.
     changes: BTreeMap<MemberIdentity, Change>,
@@ -38,13 +40,19 @@ pub(super) struct PresentSession {
     pub(super) since_ms: u64,
     /// The number of the current absence, while the session is disconnected.
     pub(super) away: Option<u32>,
-    /// The index in [`PresentUser::sessions`], for removal in constant time.
-    index: usize,
+}
+
+impl PresentSession {
+    /// Its key in [`Presence::described`].
+    fn described(&self, session: StarlingId) -> Option<(Arc<str>, u64, StarlingId)> {
+        let described_ms = self.about.as_ref()?.described_ms;
+        Some((self.user.clone()?, described_ms, session))
+    }
 }
 
 #[derive(Debug, Default)]
 pub(super) struct PresentUser {
-    pub(super) sessions: Vec<StarlingId>,
+    pub(super) sessions: u32,
     /// The latest description among its sessions.
     pub(super) about: Option<Arc<MemberDescription>>,
 }
@@ -102,15 +110,15 @@ impl Presence {
             Some((known, _)) => Arc::clone(known),
             None => user.into(),
         });
-        let index = user.as_ref().and_then(|user| self.users.get(user)).map_or(0, |it| it.sessions.len());
         let entry =
-            PresentSession { user: user.clone(), about: about.cloned(), since_ms: now_ms, away: None, index };
+            PresentSession { user: user.clone(), about: about.cloned(), since_ms: now_ms, away: None };
+        self.described.extend(entry.described(session));
         self.sessions.insert(session, entry);
         match user {
             Some(user) => {
                 let entry = self.users.entry(Arc::clone(&user)).or_default();
-                entry.sessions.push(session);
-                match (entry.sessions.len(), about) {
+                entry.sessions += 1;
+                match (entry.sessions, about) {
                     (1, _) => {
                         entry.about = about.cloned();
                         self.record_join(MemberIdentity::User(user), about.is_some())
@@ -138,7 +146,9 @@ impl Presence {
         else {
             return PresenceChanged::No;
         };
+        entry.described(session).map(|key| self.described.remove(&key));
         let before = std::mem::replace(&mut entry.about, about.cloned());
+        self.described.extend(entry.described(session));
         match entry.user.clone() {
             Some(user) => self.describe_user(user, about.cloned()),
             None if shown(&before) == shown(&entry.about) => PresenceChanged::No,
@@ -149,8 +159,10 @@ impl Presence {
     /// Shows a description for a user, or without one the latest among its sessions.
     fn describe_user(&mut self, user: Arc<str>, about: Option<Arc<MemberDescription>>) -> PresenceChanged {
         let Some(entry) = self.users.get_mut(&user) else { return PresenceChanged::No };
-        let all = entry.sessions.iter().filter_map(|session| self.sessions.get(session)?.about.as_ref());
-        let about = about.or_else(|| all.max_by_key(|it| it.described_ms).cloned());
+        let about = about.or_else(|| {
+            let latest = self.described.range(..=(Arc::clone(&user), u64::MAX, StarlingId::MAX)).next_back();
+            self.sessions.get(&latest.filter(|(of, ..)| *of == user)?.2)?.about.clone()
+        });
         let before = std::mem::replace(&mut entry.about, about);
         match shown(&before) == shown(&entry.about) {
             true => PresenceChanged::No,
@@ -183,19 +195,16 @@ impl Presence {
 
     /// Removes a session immediately.
     pub(super) fn leave(&mut self, session: StarlingId) -> PresenceChanged {
-        let Some(PresentSession { user, about, index, .. }) = self.sessions.remove(&session) else {
-            return PresenceChanged::No;
-        };
+        let Some(gone) = self.sessions.remove(&session) else { return PresenceChanged::No };
+        gone.described(session).map(|key| self.described.remove(&key));
+        let PresentSession { user, about, .. } = gone;
         let Some(user) = user else {
             self.anonymous -= 1;
             return self.record_leave(MemberIdentity::Session(session), about.is_some());
         };
         let Some(entry) = self.users.get_mut(&user) else { return PresenceChanged::No };
-        entry.sessions.swap_remove(index);
-        if let Some(moved) = entry.sessions.get(index).and_then(|moved| self.sessions.get_mut(moved)) {
-            moved.index = index;
-        }
-        if !entry.sessions.is_empty() {
+        entry.sessions -= 1;
+        if entry.sessions > 0 {
             let was_shown = about.is_some() && entry.about == about;
             return if was_shown { self.describe_user(user, None) } else { PresenceChanged::No };
         }

@@ -116,8 +116,7 @@ impl Presence {
 
     fn user(&self, user: &Arc<str>) -> PresenceMember {
         let entry = self.users.get(user);
-        let (sessions, about) =
-            (entry.map(|it| it.sessions.len() as u32), entry.and_then(|it| shown(&it.about).cloned()));
+        let (sessions, about) = (entry.map(|it| it.sessions), entry.and_then(|it| shown(&it.about).cloned()));
         PresenceMember { user: Some(user.to_string()), sessions, about, ..EMPTY }
     }
 }

@@ -40,6 +40,34 @@ fn a_user_has_the_latest_description_in_whatever_order_its_sessions_are_restored
 }
 
 #[test]
+fn a_user_shows_only_its_own_descriptions_as_they_are_now() {
+    let (mut presence, ids) = (Presence::default(), ids(4));
+    presence.join(ids[0], Some("al"), said("of al", 9).as_ref(), 10);
+    presence.join(ids[1], Some("ann"), said("first", 3).as_ref(), 10);
+    presence.join(ids[2], Some("ann"), said("second", 2).as_ref(), 10);
+    presence.join(ids[3], Some("ann"), None, 10);
+    presence.set_about(ids[3], said("third", 4).as_ref());
+    presence.set_about(ids[1], None);
+    assert_eq!(about_ann(&presence), Some("third"));
+    presence.leave(ids[3]);
+    assert_eq!(about_ann(&presence), Some("second"));
+    presence.join(ids[2], Some("bob"), said("of bob", 5).as_ref(), 10);
+    assert_eq!(about_ann(&presence), None);
+}
+
+/// As after a fail-over, when the sessions whose grace period is over are restored and leave.
+#[test]
+fn the_sessions_of_one_user_leave_in_little_time() {
+    let (mut presence, ids, began) = (Presence::default(), ids(60_000), std::time::Instant::now());
+    for (at, id) in (0..).zip(&ids) {
+        presence.join(*id, Some("ann"), said("online", at).as_ref(), u64::MAX);
+    }
+    ids.iter().rev().for_each(|id| _ = presence.leave(*id));
+    assert!(presence.described.is_empty() && presence.users.is_empty());
+    assert!(began.elapsed().as_secs() < 15, "{:?}", began.elapsed());
+}
+
+#[test]
 fn a_new_description_counts_after_the_clock_was_set_back() {
     let (mut presence, ids) = (Presence::default(), ids(2));
     presence.join(ids[0], Some("ann"), said("online", 1_000).as_ref(), 1_000);

@@ -66,7 +66,7 @@ impl Shard {
     /// Finds subscribers of evicted topics, and backlogs that no task drains.
     fn difference(&self, known: &HashSet<u64>) -> Option<String> {
         let topics = self.topics.lock();
-        let looked_at: HashSet<(u64, usize)> = topics.lagging.iter().copied().collect();
+        let looked_at: HashSet<(u64, usize)> = topics.lagging.places().collect();
         topics.all.iter().find_map(|(topic, local)| {
             if !known.contains(topic) {
                 return Some(format!(

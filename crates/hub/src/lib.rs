@@ -1,13 +1,13 @@
 //! Topics: publish/subscribe with per-topic history and presence.
 //!
 //! `topic` describes a topic, `publication` a message, and `history` its replay buffer. `shard`
-//! and `round` do the fan-out to many subscribers, `multicast` leaves it to other nodes, and
-//! `subscriber` tracks each of them. `subscribe` and `publish` hold the public operations,
-//! `presence` knows which sessions are in a topic, `maintenance` runs the timers, `durable_history`
-//! handles histories that outlive the process (`loading` and `read_through` read them),
-//! `replication` those with a copy on a standby, `outlet` publications between servers, and
-//! `mirror` topics that another server owns. A topic's lock orders its publications, so that every
-//! subscriber gets them in that order.
+//! and `round` do the fan-out to many subscribers, `multicast` leaves it to other nodes,
+//! `subscriber` tracks each of them, and `lagging` those with a backlog. `subscribe` and `publish`
+//! hold the public operations, `presence` knows which sessions are in a topic, `maintenance` runs
+//! the timers, `durable_history` handles histories that outlive the process (`loading` and
+//! `read_through` read them), `replication` those with a copy on a standby, `outlet` publications
+//! between servers, and `mirror` topics that another server owns. A topic's lock orders its
+//! publications, so that every subscriber gets them in that order.
 //!
 //! Not here on purpose: sockets and sessions (a subscriber is anything that implements
 //! [`Listener`]), keys and values, and authorization, which callers check first.
@@ -21,6 +21,7 @@ mod ephemeral;
 mod fanout;
 mod filter;
 mod history;
+mod lagging;
 mod listener;
 mod loading;
 mod maintenance;

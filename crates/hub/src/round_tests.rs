@@ -43,38 +43,35 @@ impl Listener for Received {
 }
 
 pub(crate) fn hub() -> Hub {
+    hub_with(NamespaceOptions::open())
+}
+
+pub(crate) fn hub_with(rules: NamespaceOptions) -> Hub {
     let mut options = TopicOptions::default();
-    options.namespaces.insert("open".to_owned(), NamespaceOptions::open());
+    options.namespaces.insert("open".to_owned(), rules);
     let frame = |_, payload: &[u8], to: &mut Vec<u8>| to.extend_from_slice(payload);
     let (clock, metrics) = (Clock::manual(1), Metrics::new().group());
     Hub::new(&options, HubDeps { clock, metrics, frame, burst_bytes: 20, histories: None, outlet: None })
 }
 
+pub(crate) fn subscribe_to(hub: &Hub, topic: &str, listener: Arc<dyn Listener>) -> Subscription {
+    let (session, user, since, filter, about) = (None, None, None, None, None);
+    let (dialect, presence) = (Dialect::LEGACY, false);
+    let request =
+        SubscribeRequest { topic, session, user, dialect, listener, since, filter, presence, about };
+    let subscription = hub.subscribe(request).unwrap().subscription;
+    subscription.release();
+    subscription
+}
+
 fn subscribe(hub: &Hub, topics: &[&str]) -> (Arc<Received>, Vec<Subscription>) {
     let received = Arc::new(Received::default());
-    let to = |topic| {
-        let (listener, dialect) = (Arc::clone(&received) as _, Dialect::LEGACY);
-        let (session, user, since, filter, about) = (None, None, None, None, None);
-        let request = SubscribeRequest {
-            topic,
-            session,
-            user,
-            dialect,
-            listener,
-            since,
-            filter,
-            presence: false,
-            about,
-        };
-        let subscription = hub.subscribe(request).unwrap().subscription;
-        subscription.release();
-        subscription
-    };
-    let subscriptions = topics.iter().copied().map(to).collect();
+    let subscriptions =
+        topics.iter().map(|topic| subscribe_to(hub, topic, Arc::clone(&received) as _)).collect();
     (received, subscriptions)
 }
 
-fn message(topic: &str, number: u64) -> PublishRequest {
+pub(crate) fn message(topic: &str, number: u64) -> PublishRequest {
     PublishRequest::new(topic, Payload::json(&number).unwrap())
 }
 

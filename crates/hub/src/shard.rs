@@ -17,6 +17,7 @@ use slab::Slab;
 use tokio::sync::Notify;
 
 use super::fanout::Fanout;
+use super::lagging::LaggingSubscribers;
 use super::metrics::DropCounts;
 use super::multicast::{SUBSCRIBERS_MIN, TopicGroups};
 use super::namespace::TopicNamespace;
@@ -39,8 +40,7 @@ pub(super) struct Shard {
 #[derive(Debug, Default)]
 pub(super) struct ShardTopics {
     pub(super) all: HashMap<u64, LocalTopic, RandomState>,
-    /// Subscribers with a backlog to drain: topic and slot.
-    pub(super) lagging: Vec<(u64, usize)>,
+    pub(super) lagging: LaggingSubscribers,
 }
 
 /// The subscribers of one topic on this thread.
@@ -134,19 +134,18 @@ impl Shard {
 
     /// Removes a subscriber.
     pub(super) fn remove(&self, topic: u64, slot: usize) {
-        let mut topics = self.topics.lock();
+        let topics = &mut *self.topics.lock();
         let Some(local) = topics.all.get_mut(&topic) else { return };
         local.outside_groups(slot);
-        let gone = local.subscribers.try_remove(slot);
+        if let Some(mut gone) = local.subscribers.try_remove(slot) {
+            topics.lagging.untrack(&mut gone, &local.namespace, (topic, slot));
+        }
         if local.subscribers.is_empty() {
             topics.all.remove(&topic);
         } else if local.subscribers.capacity() > 64
             && local.subscribers.len() * 4 < local.subscribers.capacity()
         {
             local.subscribers.shrink_to_fit();
-        }
-        if gone.is_some_and(|sub| sub.backlog.is_some_and(|backlog| backlog.listed)) {
-            topics.lagging.retain(|it| *it != (topic, slot));
         }
     }
 
@@ -157,11 +156,12 @@ impl Shard {
         let topics = &mut *topics;
         let Some(local) = topics.all.get_mut(&topic) else { return };
         let Some(sub) = local.subscribers.get_mut(slot) else { return };
+        topics.lagging.untrack(sub, &local.namespace, (topic, slot));
         if let Some(backlog) = &mut sub.backlog {
             backlog.held = false;
         }
         if !sub.drain(local.namespace.options(), &self.deps) {
-            track_backlog(&mut topics.lagging, sub, (topic, slot));
+            topics.lagging.track(sub, &local.namespace, (topic, slot));
             self.wakeup.notify_one();
         }
     }
@@ -259,7 +259,7 @@ impl Shard {
                         progress.delivered += 1;
                         single += 1;
                     }
-                    track_backlog(lagging, sub, (topic, slot));
+                    lagging.track(sub, &local.namespace, (topic, slot));
                 }
             }
             if let (Membership::Candidate, Some(last)) = (sub.membership, last) {
@@ -277,9 +277,9 @@ impl Shard {
     fn drain(&self) -> bool {
         let mut topics = self.topics.lock();
         let ShardTopics { all, lagging } = &mut *topics;
-        lagging.retain(|(topic, slot)| {
-            let Some(local) = all.get_mut(topic) else { return false };
-            let Some(sub) = local.subscribers.get_mut(*slot) else { return false };
+        lagging.drain(|(topic, slot)| {
+            let Some(local) = all.get_mut(&topic) else { return false };
+            let Some(sub) = local.subscribers.get_mut(slot) else { return false };
             // A held subscriber is drained when it is released.
             let held = sub.backlog.as_ref().is_some_and(|backlog| backlog.held);
             let stays = !held && !sub.drain(local.namespace.options(), &self.deps);
@@ -287,17 +287,6 @@ impl Shard {
                 backlog.listed = stays;
             }
             stays
-        });
-        !lagging.is_empty()
-    }
-}
-
-/// Registers a subscriber for draining if it has a backlog.
-fn track_backlog(lagging: &mut Vec<(u64, usize)>, sub: &mut Subscriber, at: (u64, usize)) {
-    if let Some(backlog) = &mut sub.backlog
-        && !backlog.held
-        && !std::mem::replace(&mut backlog.listed, true)
-    {
-        lagging.push(at);
+        })
     }
 }

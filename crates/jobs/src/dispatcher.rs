@@ -4,6 +4,7 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
+use super::demands::is_ready;
 use super::ids::JobType;
 use super::lease::{Lease, WorkerCapacity};
 use super::{JobQueue, QueueError, keys, rate_limits};
@@ -46,9 +47,9 @@ impl JobQueue {
 
     /// Leases and delivers what is ready now.
     async fn dispatch_once(&self) -> Result<DispatchResult, QueueError> {
-        let given = self.lease_for(self.0.workers.demands()).await?;
+        let given = self.lease_for(self.demands()).await?;
         if given.is_empty() {
-            return Ok(DispatchResult::Nothing(self.next_rate(&self.0.workers.demands())));
+            return Ok(DispatchResult::Nothing(self.next_rate(&self.demands())));
         }
         self.hand_over(given).await;
         Ok(DispatchResult::Some)
@@ -82,7 +83,7 @@ impl JobQueue {
         let kinds = self.options().types.keys().filter_map(|name| name.parse().ok());
         let wanted = |kind: &JobType| {
             demands.iter().any(|demand| demand.types.is_empty() || demand.types.contains(kind))
-                && view.prefix(keys::type_prefix(keys::READY, kind).as_bytes()).next().is_some()
+                && is_ready(&view, kind)
         };
         kinds.filter(wanted).filter_map(|kind| rate_limits::next_in(self.options(), &kind)).min()
     }
@@ -112,9 +113,8 @@ enum DispatchResult {
 
 /// Whether jobs of the demanded types are ready.
 pub(super) fn waits(view: &View, demands: &[WorkerCapacity]) -> bool {
-    let any = |prefix: &str| view.prefix(prefix.as_bytes()).next().is_some();
     demands.iter().any(|demand| match &*demand.types {
-        [] => any(keys::READY),
-        types => types.iter().any(|kind| any(&keys::type_prefix(keys::READY, kind))),
+        [] => view.prefix(keys::READY.as_bytes()).next().is_some(),
+        types => types.iter().any(|kind| is_ready(view, kind)),
     })
 }

@@ -41,7 +41,7 @@ pub struct Lease {
 }
 
 /// The highest number of jobs that one step leases.
-const LEASES_MAX: usize = 256;
+pub(super) const LEASES_MAX: usize = 256;
 
 /// The highest number of stray index keys that one step deletes.
 const STRAY_MAX: usize = 1_000;

@@ -12,15 +12,15 @@
 //! machine and pure; `enqueue`, `lease`, `ack`, `manage`, `tick` and `schedule` are its operations.
 //! `heads` and `waiting_lists` find the next job among many types; `shares` counts those of each
 //! owner, and `fairness` lets them take turns. `reads` has the queries. `worker_registry`,
-//! `worker_session`, `worker_takeover`, `long_poll`, `lease_holders`, `lease_grace` and
-//! `dispatcher` deliver leases to workers, `ack_and_lease` leases the next jobs together with an
-//! acknowledgement, `maintenance` runs the timers, `worker` runs handlers in this process,
-//! `progress` reports how far jobs are.
+//! `worker_session`, `worker_takeover`, `long_poll`, `lease_holders`, `lease_grace`, `demands` and
+//! `dispatcher` deliver leases to workers, `ack_and_lease` does so with an acknowledgement.
+//! `maintenance` runs the timers, `worker` handlers in this process; `progress` reports on jobs.
 
 mod ack;
 mod ack_and_lease;
 mod cron;
 mod deduplication;
+mod demands;
 mod dispatcher;
 mod enqueue;
 mod error;

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
 
+use super::demands::WorkersByType;
 use super::ids::{JobId, JobType, LeaseToken};
 use super::job::AttemptOutcome;
 use super::lease::{BATCH_BYTES_MAX, Lease, WorkerCapacity};
@@ -84,8 +85,11 @@ pub(super) struct Slot {
 pub(super) struct WorkerTable {
     last: u64,
     /// The worker that got the last lease; the one after it is next (round-robin).
-    served: u64,
+    pub(super) served: u64,
     pub(super) workers: BTreeMap<u64, WorkerEntry>,
+    pub(super) by_type: WorkersByType,
+    /// Without single polls.
+    by_name: HashMap<String, u64>,
     /// Which worker holds each lease.
     holders: HashMap<LeaseToken, u64>,
 }
@@ -118,7 +122,7 @@ impl WorkerEntry {
         !self.away && !self.silent
     }
 
-    fn room(&self) -> usize {
+    pub(super) fn room(&self) -> usize {
         match self.is_available() {
             true => self.request.concurrency.saturating_sub(self.held.len()),
             false => 0,
@@ -133,7 +137,7 @@ impl WorkerEntry {
         reachable && freed * NOTABLE >= self.request.concurrency
     }
 
-    fn demand(&self, session: u64, room: usize) -> WorkerCapacity {
+    pub(super) fn demand(&self, session: u64, room: usize) -> WorkerCapacity {
         let WorkerRegistration { worker, by, types, .. } = &self.request;
         let bytes = self.once.then_some(BATCH_BYTES_MAX);
         WorkerCapacity { session, worker: worker.clone(), by: by.clone(), types: types.clone(), room, bytes }
@@ -147,16 +151,6 @@ impl WorkerRegistry {
 
     pub(super) async fn woken(&self) {
         self.woken.notified().await;
-    }
-
-    /// The workers with free slots, in turn (round-robin), so that single jobs are spread over all
-    /// workers.
-    pub(super) fn demands(&self) -> Vec<WorkerCapacity> {
-        let table = self.table.lock();
-        let (before, behind) =
-            (table.workers.range(..=table.served), table.workers.range(table.served + 1..));
-        let with_room = behind.chain(before).filter(|(_, entry)| entry.room() > 0);
-        with_room.map(|(number, entry)| entry.demand(*number, entry.room())).collect()
     }
 
     /// The workers that will have enough free slots once these leases have ended. Also returns, for
@@ -241,15 +235,13 @@ impl WorkerRegistry {
 impl WorkerTable {
     /// The registered worker with this name.
     pub(super) fn find_by_name(&self, worker: &str) -> Option<(u64, &WorkerEntry)> {
-        let mut all = self.workers.iter();
-        all.find(|(_, entry)| entry.request.worker == worker && !entry.once)
-            .map(|(number, entry)| (*number, entry))
+        let number = *self.by_name.get(worker)?;
+        Some((number, self.workers.get(&number)?))
     }
 
     pub(super) fn find_by_name_mut(&mut self, worker: &str) -> Option<(u64, &mut WorkerEntry)> {
-        let mut all = self.workers.iter_mut();
-        all.find(|(_, entry)| entry.request.worker == worker && !entry.once)
-            .map(|(number, entry)| (*number, entry))
+        let number = *self.by_name.get(worker)?;
+        Some((number, self.workers.get_mut(&number)?))
     }
 
     /// Frees the slot of a lease. Returns its worker; `None` if no registered worker holds it.
@@ -265,7 +257,13 @@ impl WorkerTable {
     }
 
     pub(super) fn unregister(&mut self, number: u64) -> Slots {
-        let held = self.workers.remove(&number).map(|entry| entry.held).unwrap_or_default();
+        let Some(WorkerEntry { request, held, once, .. }) = self.workers.remove(&number) else {
+            return Slots::new();
+        };
+        self.by_type.remove(number, &request.types);
+        if !once {
+            self.by_name.remove(&request.worker);
+        }
         for token in held.keys() {
             self.holders.remove(token);
         }
@@ -284,6 +282,10 @@ impl WorkerTable {
             self.free(*token);
         }
         self.holders.extend(entry.held.keys().map(|token| (*token, number)));
+        self.by_type.insert(number, &entry.request.types);
+        if !entry.once {
+            self.by_name.insert(entry.request.worker.clone(), number);
+        }
         self.workers.insert(number, entry);
     }
 }

@@ -184,7 +184,7 @@ async fn jobs_with_large_records_are_leased_in_several_commits() {
     let worker = WorkerRegistration { worker: "w".into(), concurrency: 17, ..Default::default() };
     let _session = queue.register_worker(worker).await.unwrap();
     for leases in [16, 1] {
-        assert_eq!(queue.lease_for(queue.0.workers.demands()).await.unwrap().len(), leases);
+        assert_eq!(queue.lease_for(queue.demands()).await.unwrap().len(), leases);
     }
 }
 

@@ -2,6 +2,7 @@
 //! operation of the disk and the clock jumps. Each job is acknowledged or still owed, no job has
 //! two valid leases, and jobs come in order.
 
+mod idle_workers;
 mod limits;
 mod races;
 mod run;

@@ -30,7 +30,7 @@ struct Office {
 }
 
 async fn give_all(queue: JobQueue) {
-    if let Ok(given) = queue.lease_for(queue.0.workers.demands()).await {
+    if let Ok(given) = queue.lease_for(queue.demands()).await {
         queue.hand_over(given).await;
     }
 }
@@ -150,7 +150,7 @@ impl Office {
         let view = self.queue.store().view();
         let limited = view.count(keys::type_prefix(keys::READY, &"a".parse().unwrap()).as_bytes());
         let waits = view.count(keys::READY.as_bytes()) - limited;
-        let idle = self.queue.0.workers.demands().len();
+        let idle = self.queue.demands().len();
         assert!(waits == 0 || idle == 0, "seed {}: {idle} idle, {waits} wait", self.run.seed);
     }
 }
@@ -199,10 +199,10 @@ fn a_job_that_is_refused_and_leased_to_another_in_one_flush_frees_its_slot() {
     run.rt.block_on(async {
         let mut first = queue.register_worker(request("first")).await.unwrap();
         queue.enqueue(any_job("t")).await.unwrap();
-        queue.hand_over(queue.lease_for(queue.0.workers.demands()).await.unwrap()).await;
+        queue.hand_over(queue.lease_for(queue.demands()).await.unwrap()).await;
         let Some(WorkerMessage::Lease(lease)) = first.try_next() else { panic!("it has a lease") };
         let _second = queue.register_worker(request("second")).await.unwrap();
-        let (id, token, demands) = (lease.job.id, lease.token, queue.0.workers.demands());
+        let (id, token, demands) = (lease.job.id, lease.token, queue.demands());
         let (nack, refused) = queue.transaction(0, move |step| step.nack(id, token, None, false, Some(0)));
         let (next, leased) = queue.transaction(0, move |step| Ok(step.lease(demands, &HashMap::new())));
         let mut done = queue.run(vec![nack, next]).await.into_iter();
@@ -223,7 +223,7 @@ fn a_job_that_is_called_off_before_its_lease_is_handed_over_takes_no_slot() {
     run.rt.block_on(async {
         let mut session = queue.register_worker(request("w")).await.unwrap();
         let made = queue.enqueue(any_job("t")).await.unwrap();
-        let given = queue.lease_for(queue.0.workers.demands()).await.unwrap();
+        let given = queue.lease_for(queue.demands()).await.unwrap();
         queue.cancel(made.id, None).await.unwrap();
         queue.hand_over(given).await;
         assert_eq!((running(&queue), session.try_next().is_none()), (vec![0], true));

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
 use crate::cluster_follower_drain::next_text;
-use crate::http::{ask, get};
+use crate::http::{agent, ask, get};
 use crate::wait::{PATIENCE, found, gated_server, slow_disk, until};
 
 #[tokio::test]
@@ -207,6 +207,23 @@ async fn a_graphql_operation_that_comes_too_late_is_not_completed() {
     assert!(matches!(socket.receive().await, MockFrame::Text(text) if text.contains("pong")));
     gate.add_permits(1);
     assert!(matches!(socket.receive().await, MockFrame::Close { code: 1012, .. }));
+}
+
+#[tokio::test]
+async fn a_graphql_batch_keeps_the_results_of_the_mutations_that_have_run() {
+    let (mut server, gate) = gated_server(|config| config.gateway.drain_timeout = DurationOption::secs(60));
+    let (mut peer, url) = (server.peer().await, format!("{}/graphql", server.http_url()));
+    let mutation = json!({ "query": r#"mutation { call(method: "gated:echo", payload: 1) }"# });
+    let batch = json!([mutation, mutation]).to_string();
+    let posted = std::thread::spawn(move || agent().post(url).content_type("application/json").send(batch));
+    until("the first runs", || server.connection_metrics().in_flight.get() == 1).await;
+    let _drained = server.drain();
+    found("requests are refused", async || peer.request("demo:echo", &json!(1)).await.err()).await;
+    gate.add_permits(1);
+    let mut answer = posted.join().unwrap().unwrap();
+    let all: Value = serde_json::from_reader(answer.body_mut().as_reader()).unwrap();
+    assert_eq!((answer.status().as_u16(), &all[0]), (200, &json!({ "data": { "call": 1 } })), "{all}");
+    assert_eq!(all[1]["errors"][0]["extensions"]["code"], "SERVER_DRAINING");
 }
 
 #[tokio::test]

@@ -105,7 +105,7 @@ async fn call(
 }
 
 /// The error of a method, for the fields that have called it.
-pub(super) fn call_error(error: &MethodError) -> MethodFailure {
+fn call_error(error: &MethodError) -> MethodFailure {
     let details = error.as_failure().details.and_then(|details| details.read().ok());
     MethodFailure { code: error.code().to_owned(), message: error.message().to_owned(), details }
 }

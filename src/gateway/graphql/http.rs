@@ -10,10 +10,10 @@ use actix_web::http::{Method, StatusCode};
 use actix_web::web::{Bytes, Data, Payload, Query};
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::{FutureExt, StreamExt, stream};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
-use super::answer::{AnswerFormat, call_error, execute};
+use super::answer::{AnswerFormat, execute};
 use super::page;
 use crate::gateway::event_source::EVENTS;
 use crate::gateway::observe::address_of;
@@ -21,9 +21,12 @@ use crate::gateway::payload::{self, PayloadReadError};
 use crate::gateway::rest::{QUIET, begin_long_poll, disconnected};
 use crate::gateway::state::GatewayState;
 use crate::gateway::{other_protocol, validators};
-use ::graphql::{BatchRequest, Request, RequestMemoryError, Schema, may_mutate, prepare, prepare_batch};
+use ::graphql::{
+    BatchRequest, Request, RequestMemoryError, Response, Schema, may_mutate, prepare, prepare_batch,
+};
 use base::TimeSlice;
 use protocol::CloseCode;
+use session::dispatch::MethodError;
 use session::{Caller, SessionCaller};
 
 /// The longest body.
@@ -37,6 +40,14 @@ struct RequestQuery {
     operation_name: Option<String>,
     variables: Option<String>,
     extensions: Option<String>,
+}
+
+/// The response to one request of a batch.
+#[derive(Serialize)]
+#[serde(untagged)]
+enum BatchEntry {
+    Executed(Response),
+    Refused(serde_json::Value),
 }
 
 /// `/graphql`.
@@ -75,8 +86,10 @@ pub(super) async fn answer(request: HttpRequest, body: Payload, gateway: Data<Ga
             for asked in all {
                 slice.yield_if_used().await;
                 match execute(&gateway, &request, schema, asked).await {
-                    Ok(response) => responses.push(response),
-                    Err(error) => return refused(format, &error),
+                    Ok(response) => responses.push(BatchEntry::Executed(response)),
+                    Err(error) if responses.is_empty() => return refused(format, &error),
+                    // A refusal of the whole batch would say that none of it has run.
+                    Err(error) => responses.push(BatchEntry::Refused(refusal_body(&error))),
                 }
             }
             format.write(StatusCode::OK, &responses)
@@ -85,12 +98,14 @@ pub(super) async fn answer(request: HttpRequest, body: Payload, gateway: Data<Ga
 }
 
 /// The sender may not ask anything.
-fn refused(format: AnswerFormat, error: &session::dispatch::MethodError) -> HttpResponse {
+fn refused(format: AnswerFormat, error: &MethodError) -> HttpResponse {
     let known = protocol::ErrorCode::named(error.code());
     let status = known.and_then(|code| StatusCode::from_u16(code.http_status()).ok());
-    let error =
-        serde_json::json!({ "message": error.message(), "extensions": { "code": call_error(error).code } });
-    format.write(status.unwrap_or(StatusCode::BAD_REQUEST), &serde_json::json!({ "errors": [error] }))
+    format.write(status.unwrap_or(StatusCode::BAD_REQUEST), &refusal_body(error))
+}
+
+fn refusal_body(error: &MethodError) -> serde_json::Value {
+    serde_json::json!({ "errors": [{ "message": error.message(), "extensions": { "code": error.code() } }] })
 }
 
 type Read = Result<BatchRequest, (StatusCode, String)>;

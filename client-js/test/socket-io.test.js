@@ -51,6 +51,31 @@ test('clients of Socket.IO', async (t) => {
     });
   }
 
+  await t.test('miss nothing if a proxy repeats a poll whose response it has lost', async (t) => {
+    let repeats = 0;
+    const proxy = createServer(async (request, response) => {
+      const { method } = request;
+      const body = method === 'POST' ? Buffer.concat(await request.toArray()) : undefined;
+      const forward = () => fetch(server.http + request.url, { method, body }).then(async (it) => [it.status, await it.text()], () => [502, '']);
+      let [status, text] = await forward();
+      if (text.includes('"lost"') && (repeats += 1) === 1) {
+        await post(server, 'publish', { topic: 'demo:repeated', data: 'next' });
+        [status, text] = await forward();
+      }
+      response.writeHead(status).end(text);
+    });
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    t.after(() => proxy.close().closeAllConnections());
+    const [socket, heard] = [await connect(t, { http: `http://127.0.0.1:${proxy.address().port}` }, { transports: ['polling'] }), []];
+    socket.on('demo:repeated', (data) => heard.push(data));
+    await socket.emitWithAck('topic:subscribe', { topic: 'demo:repeated' });
+    await post(server, 'publish', { topic: 'demo:repeated', data: 'first' });
+    await until('it has an offset', () => heard.length);
+    await post(server, 'publish', { topic: 'demo:repeated', data: 'lost' });
+    await until('the last is there', () => heard.includes('next'));
+    assert.deepEqual([heard, socket.recovered], [['first', 'lost', 'next'], true]);
+  });
+
   for (const transports of [['polling'], ['websocket']]) {
     await t.test(`get long answers that they ask for at once over ${transports}`, async (t) => {
       const socket = await connect(t, server, { transports });

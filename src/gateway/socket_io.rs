@@ -53,6 +53,9 @@ struct EngineQuery {
     /// The number of the request, from one of our own clients.
     #[serde(default)]
     number: u64,
+    /// What other clients have instead.
+    #[serde(rename = "t")]
+    cache_buster: Option<String>,
 }
 
 /// Why a request is refused, with the codes that clients know.
@@ -180,13 +183,13 @@ async fn answer(request: HttpRequest, body: Payload, gateway: Data<GatewayState>
     }
     let Some(sid) = &query.sid else {
         return match request.method() == Method::POST && request.path() != PATH {
-            true => answer_own((&request, body), query.number, io).await,
+            true => answer_own((&request, body), &query, io).await,
             false => open(&request, &query, &gateway, io).await,
         };
     };
     let Some(engine) = io.find(sid) else { return Refusal::Unknown.response() };
     match *request.method() {
-        Method::GET => poll(&request, query.number, &engine).await,
+        Method::GET => poll(&request, &query, &engine).await,
         Method::POST if engine.is_polling() && engine.is_full() => refuse(&engine),
         Method::POST if engine.is_polling() => {
             match payload::read(&request, body, io.body_bytes_max(engine.is_own())).await {
@@ -200,7 +203,11 @@ async fn answer(request: HttpRequest, body: Payload, gateway: Data<GatewayState>
 
 /// Answers one of our own clients. The id of its connection is as good as its login, and proxies
 /// log URLs, so the id is the first part of the body. Without packets after it, the client polls.
-async fn answer_own((request, body): (&HttpRequest, Payload), number: u64, io: &SocketIo) -> HttpResponse {
+async fn answer_own(
+    (request, body): (&HttpRequest, Payload),
+    query: &EngineQuery,
+    io: &SocketIo,
+) -> HttpResponse {
     let mut body = match payload::read(request, body, SID_BYTES_MAX + io.body_bytes_max(true)).await {
         Ok(body) => body,
         Err(error) => return refuse_body(&error),
@@ -211,10 +218,10 @@ async fn answer_own((request, body): (&HttpRequest, Payload), number: u64, io: &
     let Some(engine) = sid.and_then(|sid| io.find(sid)).filter(|engine| engine.is_own()) else {
         return Refusal::Unknown.response();
     };
-    let Some(end) = end else { return poll(request, number, &engine).await };
+    let Some(end) = end else { return poll(request, query, &engine).await };
     body.advance(end + 1);
     match engine.is_polling() {
-        true => receive(body, number, &engine).await,
+        true => receive(body, query.number, &engine).await,
         false => Refusal::Request.response(),
     }
 }
@@ -236,7 +243,7 @@ async fn open(
             .map(|(session, address)| io.open_polling(session, address)),
     };
     match engine {
-        Ok(engine) => poll(request, query.number, &engine).await,
+        Ok(engine) => poll(request, query, &engine).await,
         Err(refused) => {
             let refused = refused.count(gateway);
             HttpResponse::build(refused.status).json(json!({ "code": 4, "message": refused.text }))
@@ -255,7 +262,7 @@ async fn open_engine(
 }
 
 /// Waits for packets.
-async fn poll(request: &HttpRequest, number: u64, engine: &Arc<Engine>) -> HttpResponse {
+async fn poll(request: &HttpRequest, query: &EngineQuery, engine: &Arc<Engine>) -> HttpResponse {
     let socket = request.conn_data::<Arc<HttpConnection>>();
     if socket.is_some_and(|socket| !socket.begin_long_poll()) {
         let text = "too many requests are waiting: see gateway.http_waiting_max";
@@ -263,7 +270,7 @@ async fn poll(request: &HttpRequest, number: u64, engine: &Arc<Engine>) -> HttpR
     }
     request.extensions_mut().insert(LongPoll);
     tokio::select! {
-        packets = engine.poll(number, follower_of(request)) => match packets {
+        packets = engine.poll(query.number, query.cache_buster.as_deref(), follower_of(request)) => match packets {
             Ok(packets) => text("text/plain; charset=UTF-8", packets),
             Err(_) => Refusal::Unknown.response(),
         },

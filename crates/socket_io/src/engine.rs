@@ -15,6 +15,7 @@ use super::engine_packet::EnginePacket;
 use super::heartbeat;
 use super::packet::Packet;
 use super::polling_client::PollingClient;
+use super::repeated_poll::CacheBuster;
 use super::server::{SocketIo, SocketIoHandshake};
 use super::transport::{
     PAYLOAD_BYTES_MAX, PAYLOAD_PACKETS_MAX, PacketTransport, PollError, TransportState, write,
@@ -155,16 +156,26 @@ impl Engine {
     /// client has one, and `via` the follower that forwards it.
     ///
     /// # Errors
-    /// If the connection is over, or another request waits already, which ends the connection.
-    pub async fn poll(&self, request: u64, via: Option<u64>) -> Result<String, PollError> {
+    /// If the connection is over. Or if another request waits already, or this one repeats the last
+    /// that was answered: both end the connection.
+    pub async fn poll(
+        &self,
+        request: u64,
+        cache_buster: Option<&str>,
+        via: Option<u64>,
+    ) -> Result<String, PollError> {
         let (number, packets_max) =
             if self.own.is_some() { (request, usize::MAX) } else { (0, PAYLOAD_PACKETS_MAX) };
+        let buster = cache_buster.and_then(|text| CacheBuster::of(text, self.io.shared().clock.now_ms()));
         let started = {
             let mut state = self.state.lock();
             if let Some(again) = self.own.as_ref().and_then(|own| own.answer_to(request)) {
                 return Ok(again);
             }
-            state.begin_poll(number).inspect(|_| state.via = via)
+            match state.answered.is_repeated_by(buster) {
+                true => Err(PollError::Twice),
+                false => state.begin_poll(number).inspect(|_| state.via = via),
+            }
         };
         let id = started.inspect_err(|error| {
             if *error == PollError::Twice {
@@ -174,7 +185,9 @@ impl Engine {
         let _waiting = Waiting { engine: self, id };
         // Wakes the request whose place it has taken.
         self.changed.notify_one();
-        self.next_body(id, request, packets_max).await
+        let body = self.next_body(id, request, packets_max).await?;
+        self.state.lock().answered.record(buster);
+        Ok(body)
     }
 
     async fn next_body(&self, id: u64, request: u64, packets_max: usize) -> Result<String, PollError> {

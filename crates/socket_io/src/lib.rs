@@ -29,6 +29,7 @@ mod options;
 mod outgoing;
 mod packet;
 mod polling_client;
+mod repeated_poll;
 mod server;
 mod transport;
 mod upgrade;

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
 
 use super::engine_packet::EnginePacket;
+use super::repeated_poll::AnsweredPoll;
 use session::websocket::Opcode;
 use session::{Link, Session};
 
@@ -21,6 +22,7 @@ pub(super) struct TransportState {
     queued_bytes: usize,
     /// How many requests have waited for packets.
     polls: u64,
+    pub(super) answered: AnsweredPoll,
     /// The client probes a WebSocket: polls end at once, so that it can go on there.
     pub(super) upgrading: bool,
     /// The follower that forwards the WebSocket or the last poll, until it announces its stop.
@@ -61,7 +63,7 @@ impl Default for PacketTransport {
 pub enum PollError {
     /// The connection has ended, or uses a WebSocket.
     Unknown,
-    /// Another request is waiting.
+    /// Another request is waiting, or this one was answered before.
     Twice,
 }
 
@@ -72,6 +74,7 @@ impl TransportState {
             queue: VecDeque::new(),
             queued_bytes: 0,
             polls: 0,
+            answered: AnsweredPoll::default(),
             upgrading: false,
             via: None,
             owner: Weak::new(),

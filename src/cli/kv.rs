@@ -7,9 +7,10 @@ use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
+use super::call_errors::is_permanent;
 use super::error_chain::with_causes;
 use super::login_renewal::LoginRenewal;
-use super::server::{RECONNECT_AFTER, ServerArgs, is_permanent};
+use super::server::{RECONNECT_AFTER, ServerArgs};
 use super::typed::{TypedCalls, print_json, print_json_lines};
 use crate::api::{
     self, Encoding, KvDeleteParams, KvEntry, KvFoldersParams, KvScanParams, KvSetParams, KvWatchParams,

@@ -27,6 +27,7 @@ mod atlas;
 mod backup;
 mod backup_staging;
 mod call;
+mod call_errors;
 mod check_config;
 mod cluster;
 mod cluster_node;
@@ -181,7 +182,7 @@ pub fn main() -> ExitCode {
             return ExitCode::SUCCESS;
         }
         err!("error: {}", error_chain::with_causes(&error));
-        if let Some(advice) = server::hint(&error) {
+        if let Some(advice) = call_errors::hint(&error) {
             err!("  {advice}");
         }
         ExitCode::FAILURE

@@ -9,8 +9,9 @@ use clap::Args;
 use serde_json::Value;
 use tokio::sync::mpsc;
 
+use super::call_errors::is_permanent;
 use super::login_renewal::LoginRenewal;
-use super::server::{RECONNECT_AFTER, ServerArgs, is_permanent};
+use super::server::{RECONNECT_AFTER, ServerArgs};
 use super::topics::tag;
 use super::typed::TypedCalls;
 use crate::api::{self, TopicPublishParams};

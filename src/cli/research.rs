@@ -11,7 +11,8 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 use serde_json::json;
 
-use super::server::{ServerArgs, has_code};
+use super::call_errors::has_code;
+use super::server::ServerArgs;
 use super::typed::{parse, print_json, wire_name};
 use crate::api::{
     self, ExportFilters, ExportOptions, ExportParams, OneDomain, ResearchExamineParams,

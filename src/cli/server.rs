@@ -1,7 +1,6 @@
 //! The connection of a subcommand to a running server: address, credentials, and one-off requests.
 
 use std::fmt;
-use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -10,16 +9,15 @@ use anyhow::Context;
 use clap::Args;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use tokio_tungstenite::tungstenite::Error as SocketError;
 
+use super::call_errors::is_permanent;
 use super::error_chain::with_causes;
 use super::login_renewal::LoginRenewal;
 use super::typed::{TypedCalls, print_json, read};
 use super::{login_file, urls};
 use crate::api::{MethodRequest, PageParams, Signature};
 use crate::gateway::ThreadRuntime;
-use client::{CallFailure, Client, ClientError, ClientOptions, ConnectError, Credential, Received};
-use protocol::ErrorCode;
+use client::{CallFailure, Client, ClientError, ClientOptions, Credential, Received};
 
 /// How to reach a running server.
 #[derive(Args, Debug)]
@@ -180,7 +178,7 @@ impl ServerArgs {
     /// Like [`ServerArgs::call`], but `None` if the server has not found what was asked for.
     pub(super) fn find<A: DeserializeOwned>(&self, request: MethodRequest<A>) -> anyhow::Result<Option<A>> {
         match self.call(request) {
-            Err(error) if error.downcast_ref().is_some_and(|CallError(it)| it.code == "NOT_FOUND") => {
+            Err(error) if error.downcast_ref().is_some_and(|RefusedCall(it)| it.code == "NOT_FOUND") => {
                 Ok(None)
             }
             answer => answer.map(Some),
@@ -217,7 +215,7 @@ impl ServerArgs {
             let answer = peer.call(request).await;
             let _ = tokio::time::timeout(Duration::from_secs(1), peer.close()).await;
             match answer {
-                Err(ClientError::Failed(failure)) => Err(CallError(failure).into()),
+                Err(ClientError::Failed(failure)) => Err(RefusedCall(failure).into()),
                 answer => Ok(answer?),
             }
         })
@@ -226,11 +224,11 @@ impl ServerArgs {
 
 /// An error of the server. Validation errors are printed one per line.
 #[derive(Debug)]
-struct CallError(CallFailure);
+pub(super) struct RefusedCall(pub(super) CallFailure);
 
-impl std::error::Error for CallError {}
+impl std::error::Error for RefusedCall {}
 
-impl fmt::Display for CallError {
+impl fmt::Display for RefusedCall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let CallFailure { code, message, details } = &self.0;
         let Some(errors) = details["errors"].as_array() else { return write!(f, "{}", self.0) };
@@ -254,64 +252,3 @@ pub(super) const RECONNECT_AFTER: Duration = Duration::from_secs(10);
 
 /// The silence after which a command that does not reconnect fails.
 pub(super) const GIVE_UP_AFTER: Duration = Duration::from_secs(60);
-
-/// Whether the server rejects the credentials, so that a retry would fail too.
-pub(super) fn is_unauthorized(error: &anyhow::Error) -> bool {
-    error.downcast_ref().is_some_and(urls::is_unauthorized)
-}
-
-/// Whether the server may accept the same request later.
-pub(super) fn is_temporary(code: &str) -> bool {
-    ErrorCode::ALL.iter().any(|known| known.as_str() == code && known.retryable())
-}
-
-/// Whether the server has rejected the credentials or a call, and would do so again.
-pub(super) fn is_permanent(error: &anyhow::Error) -> bool {
-    is_unauthorized(error) || failure(error).is_some_and(|failure| !is_temporary(&failure.code))
-}
-
-/// What the server has answered, if it has refused a call.
-pub(super) fn failure(error: &anyhow::Error) -> Option<&CallFailure> {
-    match error.downcast_ref() {
-        Some(ClientError::Failed(failure)) => Some(failure),
-        _ => error.downcast_ref().map(|CallError(failure)| failure),
-    }
-}
-
-/// Whether the server has refused a call with this code.
-pub(super) fn has_code(error: &anyhow::Error, code: ErrorCode) -> bool {
-    failure(error).is_some_and(|failure| failure.code == code.as_str())
-}
-
-/// A hint on how to fix an error that new users often see.
-pub(super) fn hint(error: &anyhow::Error) -> Option<String> {
-    const LOGIN: &str = "log in with `helios auth login NAME`, or set HELIOS_KEY to an API key";
-    const START: &str =
-        "is the server running? `helios` starts one; set --url or HELIOS_URL to connect to another";
-    if let Some(failure) = failure(error) {
-        let refused = matches!(&*failure.code, "PERMISSION_DENIED" | "UNAUTHENTICATED");
-        return refused.then(|| LOGIN.to_owned());
-    }
-    if is_unauthorized(error) {
-        return Some(format!("{LOGIN}; `helios auth logout` forgets a saved login"));
-    }
-    match error.downcast_ref::<ConnectError>()? {
-        ConnectError::Unreachable { url, source } => match &**source {
-            SocketError::Io(error) if error.kind() == ErrorKind::ConnectionRefused => Some(START.to_owned()),
-            SocketError::Io(error) if error.to_string().contains("certificate") => {
-                Some("to trust its certificate authority, use --ca FILE".to_owned())
-            }
-            SocketError::Url(_) => {
-                // http://host and https://host are the most frequent mistakes.
-                let server = url.strip_prefix("http").filter(|rest| rest.contains("://"));
-                let server = server.map_or("ws://127.0.0.1:8080".to_owned(), |rest| format!("ws{rest}"));
-                Some(format!(
-                    "use a WebSocket URL: {}/ws",
-                    server.trim_end_matches('/').trim_end_matches("/ws")
-                ))
-            }
-            _ => None,
-        },
-        _ => None,
-    }
-}

@@ -6,8 +6,9 @@ use anyhow::bail;
 use clap::Args;
 use serde_json::{Value, json};
 
+use super::call_errors::is_temporary;
 use super::login_renewal::LoginRenewal;
-use super::server::{RECONNECT_AFTER, ServerArgs, is_temporary};
+use super::server::{RECONNECT_AFTER, ServerArgs};
 use super::typed::{TypedCalls, print_json_lines};
 use crate::api::{self, TopicListParams, TopicSubscribe, TopicSubscribeParams};
 use crate::gateway::ThreadRuntime;

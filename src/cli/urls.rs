@@ -20,6 +20,11 @@ fn split(urls: &str) -> impl Iterator<Item = &str> {
     urls.split(',').map(str::trim).filter(|url| !url.is_empty())
 }
 
+/// Whether there are several URLs.
+pub(super) fn is_list(urls: &str) -> bool {
+    split(urls).count() > 1
+}
+
 /// The first URL of a list.
 pub(super) fn first(urls: &str) -> &str {
     split(urls).next().unwrap_or(urls)
@@ -31,7 +36,7 @@ pub(super) fn first(urls: &str) -> &str {
 /// # Errors
 /// With the error of the last node, or of one that rejects the credentials.
 pub(super) async fn connect(urls: &str, options: &ClientOptions) -> Result<Client, ConnectError> {
-    if split(urls).count() < 2 {
+    if !is_list(urls) {
         return connect_to_only(first(urls), options).await;
     }
     let (mut url, mut others) = (first(urls), split(urls).skip(1).collect::<VecDeque<_>>());

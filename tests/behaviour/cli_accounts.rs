@@ -113,12 +113,22 @@ async fn a_login_is_saved_for_its_server_until_the_logout() {
 
 #[tokio::test]
 async fn a_logout_that_loses_its_connection_still_revokes_the_login() {
+    logout_with_lost_connections("").await;
+}
+
+#[tokio::test]
+async fn a_logout_is_retried_although_the_last_node_of_the_list_is_down() {
+    logout_with_lost_connections(",ws://127.0.0.1:1/ws").await;
+}
+
+async fn logout_with_lost_connections(other_urls: &str) {
     let (server, home) = (server(), tempfile::tempdir().unwrap());
     let file = home.path().join("login").display().to_string();
     reported(&asked(&server, "", &["auth", "login", "root", "--save", &file], "root password\n").await);
     let saved: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
     let failing = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (url, address) = (format!("ws://{}/ws", failing.local_addr().unwrap()), server.address().to_owned());
+    let (url, address) =
+        (format!("ws://{}/ws{other_urls}", failing.local_addr().unwrap()), server.address().to_owned());
     tokio::spawn(async move {
         for _ in 0..2 {
             drop(failing.accept().await);

@@ -5,11 +5,13 @@ use std::net::TcpListener;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
+use futures_util::{SinkExt, StreamExt};
 use helios::base::DurationOption;
 use helios::client::Client;
 use helios::testing::{TestProxy, TestServer};
 use serde_json::{Value, json};
 use tempfile::{NamedTempFile, TempDir};
+use tokio_tungstenite::tungstenite::handshake::server::{Request, Response};
 
 use crate::accounts::{admin, logged_in, peer_of, server_with, text};
 use crate::cli::{Process, helios};
@@ -132,6 +134,53 @@ async fn a_subscriber_reconnects_with_a_renewed_login() {
     ask(&mut server.peer().await, "topic:publish", json!({ "topic": "demo:a", "data": 1 })).await;
     subscriber.signal("-CONT");
     assert!(subscriber.succeeds().await);
+}
+
+#[tokio::test]
+async fn a_subscriber_repeats_a_refresh_that_a_fail_over_has_interrupted() {
+    let server = server_with(|_| {});
+    let (mut login, file) = (logged_in(&server, "ann").await, NamedTempFile::new().unwrap());
+    let mut renew_at = |at: u64| {
+        login["renewAt"] = at.into();
+        std::fs::write(&file, login.to_string()).unwrap();
+    };
+    renew_at(u64::MAX);
+    let (link, path) = (TestProxy::to(server.address()).await, file.path().to_str().unwrap());
+    let mut subscriber = Running::start(&link.ws_url(), &["sub", "demo:a", "--count", "1", "--login", path]);
+    until("it has subscribed", || server.hub().subscribers("demo:a") == 1).await;
+    renew_at(0);
+    let former_leader = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    link.forward_to(&former_leader.local_addr().unwrap().to_string());
+    link.cut();
+    let socket = former_leader.accept().await.unwrap().0;
+    link.forward_to(server.address());
+    assert_eq!(interrupt_a_request(socket).await, "auth:refresh");
+    let is_delivered = async || {
+        let published = json!({ "topic": "demo:a", "data": 1 });
+        (ask(&mut server.peer().await, "topic:publish", published).await["delivered"] == 1).then_some(())
+    };
+    found("it has subscribed again", is_delivered).await;
+    assert!(subscriber.succeeds().await);
+}
+
+/// Answers the first request of a WebSocket with `REQUEST_INTERRUPTED`. Returns its method.
+#[expect(clippy::result_large_err, reason = "tungstenite defines the callback")]
+async fn interrupt_a_request(socket: tokio::net::TcpStream) -> Value {
+    let choose = |_: &Request, mut response: Response| {
+        response.headers_mut().insert("sec-websocket-protocol", "helios-starling.v1".parse().unwrap());
+        Ok(response)
+    };
+    let mut socket = tokio_tungstenite::accept_hdr_async(socket, choose).await.unwrap();
+    let mut message: Value =
+        serde_json::from_slice(&socket.next().await.unwrap().unwrap().into_data()).unwrap();
+    let method = message["method"].take();
+    let error = json!({ "code": "REQUEST_INTERRUPTED", "message": "the leader has changed" });
+    let failure = json!({
+        "protocol": "helios-starling", "version": "1.0.0", "timestamp": 1,
+        "type": "response", "requestId": message["requestId"], "success": false, "error": error,
+    });
+    socket.send(failure.to_string().into()).await.unwrap();
+    method
 }
 
 #[tokio::test(flavor = "multi_thread")]

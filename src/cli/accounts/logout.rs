@@ -10,13 +10,13 @@ use anyhow::{Context, bail};
 use tokio_tungstenite::tungstenite::Error as SocketError;
 
 use crate::api::{self, AuthRevokeParams};
+use crate::cli::call_errors::{is_permanent, is_unauthorized};
 use crate::cli::error_chain::with_causes;
-use crate::cli::server::{ServerArgs, has_code, is_permanent, is_unauthorized};
+use crate::cli::server::ServerArgs;
 use crate::cli::typed::TypedCalls;
 use crate::cli::{login_file, urls};
 use crate::gateway::ThreadRuntime;
 use client::ConnectError;
-use protocol::ErrorCode;
 
 /// How long a revocation is retried. That is enough for a fail-over.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(20);
@@ -33,7 +33,8 @@ pub(super) fn logout(server: &ServerArgs) -> anyhow::Result<ExitCode> {
         Ok(_) => Ok(()),
         // A login that the server rejects needs no revocation.
         Err(error) if is_unauthorized(&error) => Ok(()),
-        Err(error) if is_not_running(&error) => Err(error),
+        // Of a list, only the error of the last node is known.
+        Err(error) if is_not_running(&error) && !urls::is_list(&server.url) => Err(error),
         Err(_) => ThreadRuntime::block_on(revoke(server, &file))?,
     };
     std::fs::remove_file(&file).with_context(|| format!("{} cannot be deleted", file.display()))?;
@@ -53,8 +54,7 @@ async fn revoke(server: &ServerArgs, file: &Path) -> anyhow::Result<()> {
     };
     let deadline = Instant::now() + RETRY_TIMEOUT;
     while let Err(error) = attempt().await {
-        let is_transient = !is_permanent(&error) || has_code(&error, ErrorCode::RequestInterrupted);
-        if !is_transient || Instant::now() >= deadline {
+        if is_permanent(&error) || Instant::now() >= deadline {
             return Err(error);
         }
         err!("{}; trying again", with_causes(&error));

@@ -6,7 +6,8 @@ use std::process::ExitCode;
 use clap::{Subcommand, ValueEnum};
 use serde_json::{Map, Value as Json, json};
 
-use super::super::server::{ServerArgs, failure};
+use super::super::call_errors::failure;
+use super::super::server::ServerArgs;
 use super::super::typed::{print_json, wire_name};
 use crate::api::{self, OneProxyRecord, ProxyDrainBackendParams, RouteRecord, Signature};
 use proxy::{BackendStatus, ProxyStatus};

@@ -11,8 +11,8 @@ use crate::api::{
     self, UniverseCommitParams, UniverseCommitted, UniverseDeleteParams, UniverseForkParams,
     UniverseRestoreParams,
 };
+use crate::cli::call_errors::has_code;
 use crate::cli::error_chain::with_causes;
-use crate::cli::server::has_code;
 use protocol::ErrorCode;
 
 const FORK_NAME: &str = "import of a folder";

@@ -16,7 +16,8 @@ use serde_json::{Map, Value, json};
 
 use self::args::UniverseCommand;
 use self::retrying_client::RetryingClient;
-use super::server::{ServerArgs, failure};
+use super::call_errors::failure;
+use super::server::ServerArgs;
 use super::typed::{parse, print_json_lines, read};
 use crate::api::{
     self, MethodRequest, UniverseCommitParams, UniverseCommitted, UniverseCreateParams, UniverseDeleteParams,

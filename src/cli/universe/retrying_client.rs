@@ -8,8 +8,9 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::api::MethodRequest;
+use crate::cli::call_errors::{failure, has_code, is_permanent, is_temporary};
 use crate::cli::error_chain::with_causes;
-use crate::cli::server::{ServerArgs, failure, has_code, is_permanent, is_temporary};
+use crate::cli::server::ServerArgs;
 use crate::cli::typed::read;
 use client::{Client, ClientError};
 use protocol::ErrorCode;

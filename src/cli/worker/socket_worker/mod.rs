@@ -12,12 +12,13 @@ use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 use tokio_util::sync::CancellationToken;
 
-use self::outcome::{may_repeat, send_outcome};
+use self::outcome::send_outcome;
 use super::handlers::{HandlerError, HandlerOutput, Handlers};
 use crate::api::{self, HeldLease, JobShape, JobsExtendParams, JobsWorkParams, MethodRequest};
+use crate::cli::call_errors::{is_unauthorized, may_repeat};
 use crate::cli::error_chain::with_causes;
 use crate::cli::login_renewal::LoginRenewal;
-use crate::cli::server::{RECONNECT_AFTER, ServerArgs, is_unauthorized};
+use crate::cli::server::{RECONNECT_AFTER, ServerArgs};
 use crate::cli::typed::{TypedCalls, read};
 use client::{Client, ClientError, Received};
 use jobs::{JobId, JobType, LeaseToken};

@@ -5,15 +5,7 @@ use serde_json::Value;
 use super::super::handlers::{HandlerError, HandlerOutput};
 use super::call;
 use crate::api::{self, HeldLease, JobsAckParams, JobsNackParams};
-use crate::cli::server::is_temporary;
 use client::{Client, ClientError};
-use protocol::ErrorCode;
-
-/// Whether a worker sends its request again after this error. It may also if the outcome is
-/// unknown: the queue recognizes a repeat by the lease, or by the name of the worker.
-pub(super) fn may_repeat(code: &str) -> bool {
-    is_temporary(code) || code == ErrorCode::RequestInterrupted.as_str()
-}
 
 /// Makes the call that the handler has asked for, if any, and reports the outcome. An answered call
 /// becomes the result in `done`, so that it is not made again if the report has to be repeated.

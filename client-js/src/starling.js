@@ -66,7 +66,7 @@ export class Starling {
     this.queue = [];
     /** Numbers the messages, so that one which is queued again keeps its place. @private */
     this.ordinal = 0;
-    /** Aborted when the session is lost: responses to the server's requests can no longer be delivered. */
+    /** Aborted when the session is lost: responses to the server's requests can no longer be delivered. @internal */
     this.controller = new AbortController();
     /** Listeners of `recovered` or `gap` run, and the state `connected` follows at once. @private */
     this.isResuming = false;

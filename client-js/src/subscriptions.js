@@ -299,7 +299,8 @@ export class Subscription {
       // The client disconnected: the next connection subscribes again.
       if (isLoss(error)) return;
       // A refusal is not final if the session was not authenticated, or has been authenticated since.
-      const temporary = error.retryable || identity === null || (await account?.isAuthenticated()) === false;
+      // Nor is it for a subscription that is resumed, if the method that grants access has lost its provider.
+      const temporary = error.retryable || (error.code === 'METHOD_NOT_FOUND' && seen) || identity === null || (await account?.isAuthenticated()) === false;
       if (attempt === this.attempt) this.handleFailure(error, temporary || identity !== account?.identity);
     });
   }

@@ -358,6 +358,23 @@ test('a request to subscribe that a later one has replaced does not run again af
   assert.deepEqual(seen, [1, 2]);
 });
 
+test('a subscription waits for the provider of the method that grants access, unless it has never begun', async (t) => {
+  const own = await startServer(['serve'], GATED);
+  t.after(() => own.stop());
+  const [client, seen] = [await connected({}, own.url), []];
+  const first = client.subscribe('gated:a', () => {});
+  first.describe({ typing: false });
+  await assert.rejects(first.ready, { code: 'METHOD_NOT_FOUND' });
+  const answers = [true, 'METHOD_NOT_FOUND', 'REQUEST_INTERRUPTED', true];
+  await gatekeeper(own.url, () => answers[0] === true ? answers.shift() : Promise.reject(new RequestError(answers.shift(), 'away')));
+  const subscription = client.subscribe('gated:a', (data) => seen.push(data));
+  await subscription.ready;
+  subscription.describe({ typing: true });
+  await until('it has begun again', () => !answers.length && subscription.state === 'subscribed');
+  await client.publish('gated:a', 1);
+  await until('the publication has come', () => seen.length);
+});
+
 test('a subscription that is revoked before its response is sent ends with an error', async (t) => {
   const own = await serverWithDisk(['serve'], GATED);
   t.after(() => own.stop());

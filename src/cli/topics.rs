@@ -13,6 +13,7 @@ use super::typed::{TypedCalls, print_json_lines};
 use crate::api::{self, TopicListParams, TopicSubscribe, TopicSubscribeParams};
 use crate::gateway::ThreadRuntime;
 use client::{Client, ClientError, Received};
+use protocol::ErrorCode;
 
 /// Subscribes to a topic of a running server and prints each publication as one line of JSON.
 ///
@@ -81,8 +82,9 @@ pub(super) fn run_sub(args: SubArgs) -> anyhow::Result<ExitCode> {
 
 async fn subscribe(mut args: SubArgs) -> anyhow::Result<ExitCode> {
     let mut peer = args.server.connect_with_heartbeat(RECONNECT_AFTER).await?;
+    let mut has_subscribed = false;
     loop {
-        match listen(&mut peer, &mut args).await? {
+        match listen(&mut peer, &mut args, &mut has_subscribed).await? {
             Ended::Enough => return Ok(ExitCode::SUCCESS),
             Ended::Lost(reason) if args.topic.contains('*') => {
                 err!("{reason}; reconnecting. A pattern has no position: publications until then are missed");
@@ -102,19 +104,23 @@ enum Ended {
 
 const CONNECTION_LOST: &str = "the connection is lost";
 
-async fn listen(peer: &mut Client, args: &mut SubArgs) -> anyhow::Result<Ended> {
+async fn listen(peer: &mut Client, args: &mut SubArgs, has_subscribed: &mut bool) -> anyhow::Result<Ended> {
     let mut renewal = LoginRenewal::new(&args.server).await;
     let (topic, since, filter) = (Some(args.topic.clone()), args.since.clone(), Some(filter(&args.tags)));
     let params = TopicSubscribeParams { topic, since, filter, ..Default::default() };
+    // The method that grants access may have lost its provider.
+    let may_retry =
+        |code: &str| is_temporary(code) || (*has_subscribed && code == ErrorCode::MethodNotFound.as_str());
     let answer = match peer.call(api::TOPIC_SUBSCRIBE.with(&params)).await {
         Ok(TopicSubscribe::One(answer)) => answer,
         Ok(TopicSubscribe::Several(_)) => bail!("the server has answered with several subscriptions"),
-        Err(ClientError::Failed(failure)) if is_temporary(&failure.code) => {
+        Err(ClientError::Failed(failure)) if may_retry(&failure.code) => {
             return Ok(Ended::Lost(failure.to_string()));
         }
         Err(error @ (ClientError::Failed(_) | ClientError::Payload(_))) => return Err(error.into()),
         Err(_) => return Ok(Ended::Lost(CONNECTION_LOST.into())),
     };
+    *has_subscribed = true;
     if answer.recovered == Some(false) {
         err!("publications were missed: {}", answer.reason.as_deref().unwrap_or("unknown"));
     }

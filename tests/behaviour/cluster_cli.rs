@@ -3,11 +3,15 @@
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::process::{Child, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use futures_util::{SinkExt, StreamExt};
 use helios::base::DurationOption;
 use helios::client::Client;
+use helios::dispatch::{Context, MethodError};
+use helios::protocol::ErrorCode;
 use helios::testing::{TestProxy, TestServer};
 use serde_json::{Value, json};
 use tempfile::{NamedTempFile, TempDir};
@@ -181,6 +185,33 @@ async fn interrupt_a_request(socket: tokio::net::TcpStream) -> Value {
     });
     socket.send(failure.to_string().into()).await.unwrap();
     method
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_subscriber_waits_for_the_provider_of_the_method_that_grants_access() {
+    let calls = Arc::new(AtomicUsize::new(0));
+    let counted = Arc::clone(&calls);
+    let may = move |_: Context, _: Value| {
+        let is_provided = counted.fetch_add(1, Ordering::SeqCst) % 2 == 1;
+        async move { is_provided.then_some(true).ok_or(MethodError::from(ErrorCode::MethodNotFound)) }
+    };
+    let rules = serde_json::from_value(json!({ "subscribe": "method app:may", "publish": "everyone" }));
+    let server = TestServer::start_with(
+        |config| drop(config.topics.namespaces.insert("news".into(), rules.unwrap())),
+        |builder| builder.method("app:may", may),
+    );
+    let link = TestProxy::to(server.address()).await;
+    let mut command = helios(&["sub", "news:a", "--count", "2", "--url", &link.ws_url()]);
+    assert!(!Running(command.spawn().unwrap()).succeeds().await, "at first, it may be a typo");
+    let mut subscriber = Running(command.stdout(Stdio::piped()).spawn().unwrap());
+    let (mut peer, published) = (server.peer().await, json!({ "topic": "news:a", "data": 1 }));
+    until("it has subscribed", || server.hub().subscribers("news:a") == 1).await;
+    ask(&mut peer, "topic:publish", published.clone()).await;
+    BufReader::new(subscriber.0.stdout.as_mut().unwrap()).read_line(&mut String::new()).unwrap();
+    link.cut();
+    until("it has asked twice more", || calls.load(Ordering::SeqCst) == 4).await;
+    ask(&mut peer, "topic:publish", published).await;
+    assert!(subscriber.succeeds().await);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -17,7 +17,7 @@ use crate::cluster_handover::receive;
 use crate::drain::{graphql_socket, operation};
 use crate::jobs::ask;
 use crate::rest::with;
-use crate::topics::{expect_data, subscribe};
+use crate::topics::{expect_data, refusal, subscribe};
 use crate::wait::{PATIENCE, slow_disk, until};
 
 type Verdict = oneshot::Sender<Result<bool, MethodError>>;
@@ -90,6 +90,21 @@ async fn a_new_password_keeps_the_subscription_and_a_logout_still_ends_it() {
     ask(&mut scene.ann, "auth:logout", json!({})).await;
     scene.question(None).await.send(Ok(false)).unwrap();
     reported(&mut scene.ann, "topic:ended").await;
+}
+
+#[tokio::test]
+async fn a_request_may_be_repeated_if_the_method_that_grants_access_was_interrupted() {
+    let mut scene = Scene::start(false).await;
+    for (verdict, wanted) in [
+        (ErrorCode::RequestInterrupted, "METHOD_BUSY"),
+        (ErrorCode::RequestCancelled, "METHOD_BUSY"),
+        (ErrorCode::ConnectionLost, "METHOD_BUSY"),
+        (ErrorCode::NotFound, "NOT_FOUND"),
+    ] {
+        let call = scene.ann.send_request("topic:subscribe", Some(&json!({ "topic": "private:b" }))).await;
+        scene.question(Some("ann")).await.send(Err(verdict.into())).unwrap();
+        assert_eq!(refusal(scene.ann.answer(&call.unwrap()).await).0, wanted);
+    }
 }
 
 #[tokio::test]

@@ -38,7 +38,7 @@ async fn user(server: &TestServer, name: &str, may: &str) -> Client {
     peer
 }
 
-fn refusal(answer: Result<Value, ClientError>) -> (String, Value) {
+pub(crate) fn refusal(answer: Result<Value, ClientError>) -> (String, Value) {
     match answer {
         Err(ClientError::Failed(failure)) => (failure.code, failure.details),
         other => panic!("{other:?}"),

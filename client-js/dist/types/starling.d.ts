@@ -66,7 +66,7 @@ export class Starling<Own extends import("./builtin.js").MethodTypes = {}, Topic
     }[];
     /** Numbers the messages, so that one which is queued again keeps its place. @private */
     private ordinal;
-    /** Aborted when the session is lost: responses to the server's requests can no longer be delivered. */
+    /** Aborted when the session is lost: responses to the server's requests can no longer be delivered. @internal */
     controller: AbortController;
     /** Listeners of `recovered` or `gap` run, and the state `connected` follows at once. @private */
     private isResuming;

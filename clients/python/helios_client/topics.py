@@ -120,7 +120,9 @@ class Subscription:
                     self._subscribing = False
                 return
             except HeliosError as error:
-                if is_current() and error.code not in RETRYABLE:
+                # The method that grants access may have lost its provider.
+                temporary = error.code in RETRYABLE or (self._ready.done() and error.code == "METHOD_NOT_FOUND")
+                if is_current() and not temporary:
                     self.end(error)
                     return
                 await asyncio.sleep(delay)

@@ -209,6 +209,28 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         with self.assertRaises(RequestError):
             await (await self.scripted(script)).subscribe("a:b").ready()
 
+    async def test_a_subscription_that_has_begun_waits_for_the_provider_of_its_access_method(self) -> None:
+        asked = []
+
+        async def script(socket: ServerConnection) -> None:
+            await greet(socket)
+            for has_provider in (False, True, False, True):
+                while (message := json.loads(await socket.recv())).get("method") != "topic:subscribe":
+                    pass
+                request = message["requestId"]
+                failure = messages.failure(request, "METHOD_NOT_FOUND", "no provider")
+                await say(socket, messages.response(request, {"position": "1"}) if has_provider else failure)
+                asked.append(has_provider)
+            await socket.wait_closed()
+
+        client = await self.scripted(script)
+        with self.assertRaises(RequestError):
+            await client.subscribe("a:b").ready()
+        subscription = client.subscribe("a:c")
+        await subscription.ready()
+        subscription.begin()
+        await until("it has begun again", lambda: len(asked) == 4 and subscription.confirmed)
+
     async def test_a_method_that_is_served_twice_and_withdrawn_does_not_return_after_a_crash(self) -> None:
         server, proxy = await self.start("serve", **ADMIN)
         client = await self.client(proxy.url)

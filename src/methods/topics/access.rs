@@ -195,12 +195,25 @@ async fn call_access_method(
         let call = Call::admit_private(starling, RequestId::generate(), method);
         call.map_err(|refused| refused.0)?.run(Some(raw), move |answer, _| drop(sender.send(answer)));
     }
-    let answer = answer.await.map_err(|_| MethodError::from(ErrorCode::InternalError))??;
+    let answer = answer.await.map_err(|_| MethodError::from(ErrorCode::InternalError))?;
+    let answer = answer.map_err(|error| retryable_if_interrupted(error, method))?;
     let verdict: Option<Value> = answer.into_payload().and_then(|payload| payload.read().ok());
     if verdict == Some(Value::Bool(true)) {
         return Ok(());
     }
     Err(denied(topic, action, &format!("You may not {} \"{topic}\"", about(action))))
+}
+
+/// Clients would take the codes of an interrupted call for the fate of their own request, which has
+/// not begun.
+fn retryable_if_interrupted(error: MethodError, method: &str) -> MethodError {
+    match ErrorCode::named(error.code()) {
+        Some(ErrorCode::RequestInterrupted | ErrorCode::RequestCancelled | ErrorCode::ConnectionLost) => {
+            let text = format!("The method {method}, which decides about access, was interrupted: try again");
+            MethodError::of(ErrorCode::MethodBusy, text)
+        }
+        _ => error,
+    }
 }
 
 #[cfg(test)]

@@ -177,6 +177,18 @@ fn no_version_is_given_twice_whatever_a_power_cut_takes() {
 }
 
 #[test]
+fn a_watch_that_resumes_holds_only_the_commits_that_concern_it() {
+    let store = open(&MemoryDisk::new(1), |_| {});
+    let from = store.watch(b"a", None).unwrap().position();
+    for key in ["b", "a", "c"] {
+        set(&store, key, "x");
+    }
+    let mut watch = store.watch(b"a", Some(from)).unwrap();
+    assert_eq!(watch.try_next().unwrap().unwrap().changes.len(), 1);
+    assert!(watch.caught_up().is_some(), "nothing else waits");
+}
+
+#[test]
 fn a_quiet_watch_goes_on_after_any_traffic_of_others() {
     let store = open(&MemoryDisk::new(1), |options| options.history_commits_max = 3);
     let mut watch = store.watch(b"a", None).unwrap();

@@ -187,26 +187,19 @@ impl Watch {
 
     /// Returns the next event, if one is queued.
     pub fn try_next(&mut self) -> Option<Result<WatchEvent, WatchError>> {
-        loop {
-            let mut queue = self.shared.queue.lock();
-            let Some((commit, bytes)) = queue.commits.pop_front() else {
-                return match (queue.lagged, queue.closed) {
-                    (true, _) => Some(Err(WatchError::Lagged(self.position))),
-                    (_, true) => Some(Err(WatchError::Closed)),
-                    _ => None,
-                };
+        let mut queue = self.shared.queue.lock();
+        let Some((commit, bytes)) = queue.commits.pop_front() else {
+            return match (queue.lagged, queue.closed) {
+                (true, _) => Some(Err(WatchError::Lagged(self.position))),
+                (_, true) => Some(Err(WatchError::Closed)),
+                _ => None,
             };
-            queue.bytes -= bytes;
-            drop(queue);
-            self.position.revision = commit.revision;
-            let concerns = |change: &&Change| self.shared.concerns(change);
-            let changes: Vec<Change> = commit.changes.iter().filter(concerns).cloned().collect();
-            // Commits replayed from the history may not match the prefix.
-            if !changes.is_empty() {
-                let (revision, at) = (commit.revision, commit.at);
-                return Some(Ok(WatchEvent { position: self.position, revision, at, changes }));
-            }
-        }
+        };
+        queue.bytes -= bytes;
+        drop(queue);
+        self.position.revision = commit.revision;
+        let changes = commit.changes.iter().filter(|change| self.shared.concerns(change)).cloned().collect();
+        Some(Ok(WatchEvent { position: self.position, revision: commit.revision, at: commit.at, changes }))
     }
 }
 

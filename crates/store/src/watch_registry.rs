@@ -113,7 +113,7 @@ impl WatchRegistry {
             return Err(WatchError::Closed);
         }
         let here = StorePosition { epoch: inner.epoch, revision: inner.state.revision };
-        let missed = from.map(|from| inner.missed(from)).transpose()?;
+        let missed = from.map(|from| inner.missed(from, prefix)).transpose()?;
         // Missed commits are queued beyond the limit; the history bounds their size.
         let missed_bytes: usize = missed.iter().flatten().map(|commit| commit.bytes()).sum();
         let commits_max = inner.queue_max + missed.as_ref().map_or(0, Vec::len);
@@ -170,18 +170,17 @@ impl Inner {
         forgotten
     }
 
-    /// Returns the commits after a position.
-    fn missed(&self, from: StorePosition) -> Result<Vec<Arc<CommitRecord>>, WatchError> {
+    /// Returns the commits after a position that concern a prefix.
+    fn missed(&self, from: StorePosition, prefix: &[u8]) -> Result<Vec<Arc<CommitRecord>>, WatchError> {
         let last = self.state.revision;
         let count = match last.checked_sub(from.revision) {
             _ if from.epoch != self.epoch => return Err(WatchError::TooOld(from)),
             None => return Err(WatchError::Ahead(from)),
             Some(count) => usize::try_from(count).unwrap_or(usize::MAX),
         };
-        match self.history.len().checked_sub(count) {
-            None => Err(WatchError::TooOld(from)),
-            Some(known) => Ok(self.history.range(known..).cloned().collect()),
-        }
+        let known = self.history.len().checked_sub(count).ok_or(WatchError::TooOld(from))?;
+        let concerns = |commit: &&Arc<CommitRecord>| commit.changes.iter().any(|it| it.concerns(prefix));
+        Ok(self.history.range(known..).filter(concerns).cloned().collect())
     }
 
     fn notify(&self, commit: &Arc<CommitRecord>) {

@@ -153,28 +153,22 @@ impl Service {
         tried: &[StarlingId],
     ) -> Result<ProviderSlot, Unavailable> {
         let providers = self.providers.lock();
-        let left = providers.iter().filter(|it| !tried.contains(&it.starling.id()));
-        let mut left = left.filter(|it| it.may_provide()).peekable();
-        if left.peek().is_none() {
-            return Err(match *self.expected_until.lock() {
-                Some(until) if Instant::now() < until => Unavailable::Expected,
-                Some(_) => Unavailable::Disconnected,
-                None => Unavailable::Nobody,
-            });
+        let is_left = |it: &Provider| !tried.contains(&it.starling.id()) && it.may_provide();
+        let is_leaving = |it: &Provider| it.starling.is_behind_stopping_node() && it.starling.id() != caller;
+        let is_usable = |it: &Provider| is_left(it) && !is_leaving(it) && it.starling.is_connected();
+        if let Some(best) = least_busy(&providers, is_usable) {
+            best.running.fetch_add(1, Ordering::Relaxed);
+            return Ok(ProviderSlot { service: Arc::clone(self), provider: Arc::clone(best) });
         }
-        let (leaving, mut connected): (Vec<_>, Vec<_>) =
-            left.partition(|it| it.starling.is_behind_stopping_node() && it.starling.id() != caller);
-        connected.retain(|it| it.starling.is_connected());
-        let free = connected.iter().filter(|provider| provider.running() < provider.concurrency);
-        match free.min_by_key(|provider| (provider.hung.load(Ordering::Relaxed), provider.running())) {
-            Some(best) => {
-                best.running.fetch_add(1, Ordering::Relaxed);
-                Ok(ProviderSlot { service: Arc::clone(self), provider: Arc::clone(best) })
-            }
-            None if !connected.is_empty() => Err(Unavailable::Busy),
-            None if !leaving.is_empty() => Err(Unavailable::Expected),
-            None => Err(Unavailable::Disconnected),
-        }
+        let any = |is: &dyn Fn(&Provider) -> bool| providers.iter().any(|it| is(it));
+        Err(match *self.expected_until.lock() {
+            _ if any(&is_usable) => Unavailable::Busy,
+            _ if any(&|it| is_left(it) && is_leaving(it)) => Unavailable::Expected,
+            _ if any(&is_left) => Unavailable::Disconnected,
+            Some(until) if Instant::now() < until => Unavailable::Expected,
+            Some(_) => Unavailable::Disconnected,
+            None => Unavailable::Nobody,
+        })
     }
 
     /// Counts a call that waits for a free provider. `None` if there are too many.
@@ -203,6 +197,22 @@ impl Service {
         };
         self.providers.lock().iter().map(status).collect()
     }
+}
+
+/// The usable provider with a free slot and the fewest calls; one that has hung comes last. Each
+/// waiting call asks often, and `is_usable` takes locks, so it is only called for the best so far.
+fn least_busy(providers: &[Arc<Provider>], is_usable: impl Fn(&Provider) -> bool) -> Option<&Arc<Provider>> {
+    let (mut best, mut best_rank) = (None, (true, usize::MAX));
+    for provider in providers.iter().filter(|it| it.running() < it.concurrency) {
+        let rank = (provider.hung.load(Ordering::Relaxed), provider.running());
+        if rank < best_rank && is_usable(provider) {
+            (best, best_rank) = (Some(provider), rank);
+        }
+        if best_rank == (false, 0) {
+            break;
+        }
+    }
+    best
 }
 
 impl Drop for WaitingCall<'_> {

@@ -50,11 +50,12 @@ pub trait Authenticator: Send + Sync + Debug {
     fn grace_ms(&self) -> u64;
 
     /// Calls `notify` for each change that may affect open sessions, until the server stops.
-    fn watch_changes(&self, notify: Box<dyn Fn(AccountChange)>) -> LocalBoxFuture<()>;
+    /// Equal changes that happen while it runs are reported once.
+    fn watch_changes(&self, notify: Box<dyn Fn(AccountChange) -> LocalBoxFuture<()>>) -> LocalBoxFuture<()>;
 }
 
 /// A change that may affect what open sessions are allowed to do.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum AccountChange {
     /// A user has changed, or its roles, API keys or revoked tokens.
     User(UserId),

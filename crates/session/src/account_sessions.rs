@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use super::session::Session;
 use super::shared::ServerState;
 use crate::dispatch::Peer;
-use base::{StarlingId, UserId};
+use base::{StarlingId, TimeSlice, UserId};
 use identity::{AccountChange, Principal};
 
 /// The sessions of each account.
@@ -101,9 +101,12 @@ pub(super) fn start_maintenance(shared: &Arc<ServerState>) {
     let Some(accounts) = shared.accounts.clone() else { return };
     let for_changes = Arc::downgrade(shared);
     actix_rt::spawn(accounts.watch_changes(Box::new(move |change| {
-        if let Some(shared) = for_changes.upgrade() {
-            apply_account_change(&shared, &change);
-        }
+        let shared = for_changes.upgrade();
+        Box::pin(async move {
+            if let Some(shared) = shared {
+                apply_account_change(&shared, &change).await;
+            }
+        })
     })));
     let for_expiries = Arc::downgrade(shared);
     actix_rt::spawn(async move {
@@ -115,8 +118,9 @@ pub(super) fn start_maintenance(shared: &Arc<ServerState>) {
     });
 }
 
-/// Checks all sessions again that an account change may concern.
-fn apply_account_change(shared: &ServerState, change: &AccountChange) {
+/// Checks all sessions again that an account change may concern. The thread also admits all
+/// connections, so it does that in between.
+async fn apply_account_change(shared: &ServerState, change: &AccountChange) {
     let has = |session: &Arc<Session>, name: &str| {
         session.principal().account().is_some_and(|account| account.roles.iter().any(|role| role == name))
     };
@@ -124,9 +128,14 @@ fn apply_account_change(shared: &ServerState, change: &AccountChange) {
         AccountChange::User(user) => shared.account_sessions.of_user(*user),
         AccountChange::Role(_) | AccountChange::All => shared.account_sessions.all(),
     };
+    let mut slice = TimeSlice::begin();
     for session in concerned.into_iter().filter_map(|id| shared.session(id)) {
         if !matches!(change, AccountChange::Role(name) if !has(&session, name)) {
             session.renew_principal();
+        }
+        // Restored sessions may have stale rights, so nobody is admitted before they are checked.
+        if *change != AccountChange::All {
+            slice.yield_if_used().await;
         }
     }
 }

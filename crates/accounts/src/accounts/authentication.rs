@@ -146,7 +146,7 @@ impl Authenticator for Accounts {
         self.options().grace.as_ms()
     }
 
-    fn watch_changes(&self, notify: Box<dyn Fn(AccountChange)>) -> LocalBoxFuture<()> {
-        Box::pin(self.clone().watch_changes(notify))
+    fn watch_changes(&self, notify: Box<dyn Fn(AccountChange) -> LocalBoxFuture<()>>) -> LocalBoxFuture<()> {
+        Box::pin(self.clone().watch_changes(async move |change| notify(change).await))
     }
 }

@@ -1,5 +1,6 @@
 //! Notifies open sessions when accounts, roles or API keys change.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use serde_json::Value as Json;
@@ -21,7 +22,8 @@ const NOTIFY_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Accounts {
     /// Calls `notify` for each change, including those of other processes, until the store closes.
-    pub async fn watch_changes(self, notify: impl Fn(AccountChange)) {
+    /// Equal changes that happen while it runs are reported once.
+    pub async fn watch_changes(self, notify: impl AsyncFn(AccountChange)) {
         let Inner { store, notified_revision, .. } = &*self.0;
         loop {
             let watches =
@@ -29,7 +31,7 @@ impl Accounts {
             let Ok(mut watches) = watches else { return };
             let now = store.view().revision();
             // Changes from before the watches began count too.
-            notify(AccountChange::All);
+            notify(AccountChange::All).await;
             notified_revision.send_replace(now);
             let end = watch_changes(&mut watches, &notify, notified_revision).await;
             // While nothing is notified, no change waits for it.
@@ -54,7 +56,7 @@ impl Accounts {
 
 async fn watch_changes(
     watches: &mut [Watch; 2],
-    notify: &impl Fn(AccountChange),
+    notify: &impl AsyncFn(AccountChange),
     notified_revision: &Sender<u64>,
 ) -> WatchError {
     loop {
@@ -63,19 +65,28 @@ async fn watch_changes(
             next = auth.next() => next,
             next = rbac.next() => next,
         });
-        let mut revision = 0;
+        let (mut revision, mut pending, mut end) = (0, HashSet::new(), None);
         while let Some(changes) = next.take() {
             match changes {
                 Ok(changes) => {
                     revision = changes.revision.max(revision);
-                    changes.changes.iter().filter_map(account_change).for_each(notify);
+                    pending.extend(changes.changes.iter().filter_map(account_change));
                 }
-                Err(error) => return error,
+                Err(error) => {
+                    end = Some(error);
+                    break;
+                }
             }
             // The other watch may have changes of the same commit: this waits until it has caught
             // up.
             watches.iter_mut().for_each(|watch| drop(watch.caught_up()));
             next = watches.iter_mut().find_map(Watch::try_next);
+        }
+        for change in pending {
+            notify(change).await;
+        }
+        if let Some(end) = end {
+            return end;
         }
         notified_revision.send_replace(revision);
     }
@@ -103,3 +114,7 @@ fn account_change(change: &Change) -> Option<AccountChange> {
         _ => None,
     }
 }
+
+#[cfg(test)]
+#[path = "changes_tests.rs"]
+mod tests;

@@ -159,12 +159,13 @@ async fn a_subscriber_repeats_a_refresh_that_a_fail_over_has_interrupted() {
     let socket = former_leader.accept().await.unwrap().0;
     link.forward_to(server.address());
     assert_eq!(interrupt_a_request(socket).await, "auth:refresh");
-    let is_delivered = async || {
-        let published = json!({ "topic": "demo:a", "data": 1 });
-        (ask(&mut server.peer().await, "topic:publish", published).await["delivered"] == 1).then_some(())
+    // Repeated: if the cut came before its first position, nothing is replayed to it.
+    let mut peer = server.peer().await;
+    let has_ended = async || {
+        ask(&mut peer, "topic:publish", json!({ "topic": "demo:a", "data": 1 })).await;
+        subscriber.0.try_wait().unwrap()
     };
-    found("it has subscribed again", is_delivered).await;
-    assert!(subscriber.succeeds().await);
+    assert!(found("it gets a publication", has_ended).await.success());
 }
 
 /// Answers the first request of a WebSocket with `REQUEST_INTERRUPTED`. Returns its method.

@@ -1,13 +1,29 @@
 //! What the error of a connection or a call means: whether to try again, and what to tell the user.
 
+use std::fmt;
 use std::io::ErrorKind;
 
+use serde_json::Value;
 use tokio_tungstenite::tungstenite::Error as SocketError;
 
-use super::server::RefusedCall;
 use super::urls;
 use client::{CallFailure, ClientError, ConnectError};
 use protocol::ErrorCode;
+
+/// An error of the server. Validation errors are printed one per line.
+#[derive(Debug)]
+pub(super) struct RefusedCall(pub(super) CallFailure);
+
+impl std::error::Error for RefusedCall {}
+
+impl fmt::Display for RefusedCall {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let CallFailure { code, message, details } = &self.0;
+        let Some(errors) = details["errors"].as_array() else { return write!(f, "{}", self.0) };
+        write!(f, "{code}: {message}")?;
+        errors.iter().filter_map(Value::as_str).try_for_each(|error| write!(f, "\n  {error}"))
+    }
+}
 
 /// Whether the server rejects the credentials, so that a retry would fail too.
 pub(super) fn is_unauthorized(error: &anyhow::Error) -> bool {

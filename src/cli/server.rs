@@ -10,14 +10,14 @@ use clap::Args;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::call_errors::is_permanent;
+use super::call_errors::{RefusedCall, is_permanent};
 use super::error_chain::with_causes;
 use super::login_renewal::LoginRenewal;
 use super::typed::{TypedCalls, print_json, read};
 use super::{login_file, urls};
 use crate::api::{MethodRequest, PageParams, Signature};
 use crate::gateway::ThreadRuntime;
-use client::{CallFailure, Client, ClientError, ClientOptions, Credential, Received};
+use client::{Client, ClientError, ClientOptions, Credential, Received};
 
 /// How to reach a running server.
 #[derive(Args, Debug)]
@@ -219,21 +219,6 @@ impl ServerArgs {
                 answer => Ok(answer?),
             }
         })
-    }
-}
-
-/// An error of the server. Validation errors are printed one per line.
-#[derive(Debug)]
-pub(super) struct RefusedCall(pub(super) CallFailure);
-
-impl std::error::Error for RefusedCall {}
-
-impl fmt::Display for RefusedCall {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let CallFailure { code, message, details } = &self.0;
-        let Some(errors) = details["errors"].as_array() else { return write!(f, "{}", self.0) };
-        write!(f, "{code}: {message}")?;
-        errors.iter().filter_map(Value::as_str).try_for_each(|error| write!(f, "\n  {error}"))
     }
 }
 

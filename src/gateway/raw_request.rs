@@ -10,7 +10,7 @@ use super::event_source::{EMPTY_STREAM, EVENTS, is_event_source};
 use super::problems::error_body;
 use base::AllowedOrigins;
 
-/// What is needed of a request to answer it. Each response is whole, and closes the connection.
+/// The parts of a request that decide about its response. Each response closes the connection.
 pub(crate) struct RawRequest<'a> {
     method: &'a str,
     pub(super) path: &'a str,
@@ -44,7 +44,7 @@ impl<'a> RawRequest<'a> {
         if !is_event_source(self.method, self.path, self.accept) {
             return self.json(StatusCode::SERVICE_UNAVAILABLE, &error_body(code, text));
         }
-        // It has no data, so a page of any origin may read it.
+        // The stream has no data, so a page of any origin may read it.
         let (origin, length) = (self.origin.unwrap_or("*"), EMPTY_STREAM.len());
         format!(
             "HTTP/1.1 200 OK\r\ncontent-type: {EVENTS}\r\ncontent-length: {length}\r\n\

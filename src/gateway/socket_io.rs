@@ -53,7 +53,7 @@ struct EngineQuery {
     /// The number of the request, from one of our own clients.
     #[serde(default)]
     number: u64,
-    /// What other clients have instead.
+    /// The cache buster of a Socket.IO client, by which a repeated poll is recognized.
     #[serde(rename = "t")]
     cache_buster: Option<String>,
 }

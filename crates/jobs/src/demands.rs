@@ -18,9 +18,9 @@ const TYPES_MAX: usize = 4_096;
 #[derive(Debug, Default)]
 pub(super) struct WorkersByType {
     listed: HashMap<JobType, BTreeSet<u64>>,
-    /// Those that accept all types.
+    /// The workers that accept all types.
     any: BTreeSet<u64>,
-    /// Those that were taken out of the above while they have no free slot.
+    /// The workers that are left out of `listed` and `any` until they have a free slot again.
     busy: BTreeSet<u64>,
 }
 
@@ -87,7 +87,7 @@ impl WorkerTable {
             let in_turn = group.range(*served + 1..).chain(group.range(..=*served));
             chosen.extend(first_with_room(in_turn.filter_map(entry), &mut |number| _ = busy.insert(number)));
         }
-        // Or each pass would skip them again, for each of their types.
+        // Otherwise each pass would visit the busy workers again, once for each of their types.
         for (number, worker) in busy.iter().filter_map(entry) {
             by_type.remove(*number, &worker.request.types);
         }

@@ -118,8 +118,8 @@ pub(super) fn start_maintenance(shared: &Arc<ServerState>) {
     });
 }
 
-/// Checks all sessions again that an account change may concern. The thread also admits all
-/// connections, so it does that in between.
+/// Checks all sessions again that an account change may concern. It yields in between, because
+/// this thread also admits all connections.
 async fn apply_account_change(shared: &ServerState, change: &AccountChange) {
     let has = |session: &Arc<Session>, name: &str| {
         session.principal().account().is_some_and(|account| account.roles.iter().any(|role| role == name))

@@ -4,10 +4,10 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// How often a client must have changed its cache buster before an equal one counts as a repeat.
-/// Load scripts often have a constant one in each step.
+/// Load tests often send a constant one.
 const CHANGES_MIN: u8 = 3;
 
-/// A time may be so far from that of the server.
+/// The clock skew up to which a cache buster is recognized as the current time.
 const CLOCK_SKEW_MS: u64 = 3_600_000;
 
 /// The cache-busting parameter `t` of a poll, hashed. A repeated request has the same.

@@ -33,7 +33,7 @@ pub(super) fn logout(server: &ServerArgs) -> anyhow::Result<ExitCode> {
         Ok(_) => Ok(()),
         // A login that the server rejects needs no revocation.
         Err(error) if is_unauthorized(&error) => Ok(()),
-        // Of a list, only the error of the last node is known.
+        // With a list of URLs, the error is only that of the last node.
         Err(error) if is_not_running(&error) && !urls::is_list(&server.url) => Err(error),
         Err(_) => ThreadRuntime::block_on(revoke(server, &file))?,
     };

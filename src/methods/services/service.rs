@@ -153,18 +153,21 @@ impl Service {
         tried: &[StarlingId],
     ) -> Result<ProviderSlot, Unavailable> {
         let providers = self.providers.lock();
-        let is_left = |it: &Provider| !tried.contains(&it.starling.id()) && it.may_provide();
-        let is_leaving = |it: &Provider| it.starling.is_behind_stopping_node() && it.starling.id() != caller;
-        let is_usable = |it: &Provider| is_left(it) && !is_leaving(it) && it.starling.is_connected();
+        let is_eligible = |it: &Provider| !tried.contains(&it.starling.id()) && it.may_provide();
+        let is_on_stopping_node =
+            |it: &Provider| it.starling.is_behind_stopping_node() && it.starling.id() != caller;
+        let is_usable =
+            |it: &Provider| is_eligible(it) && !is_on_stopping_node(it) && it.starling.is_connected();
         if let Some(best) = least_busy(&providers, is_usable) {
             best.running.fetch_add(1, Ordering::Relaxed);
             return Ok(ProviderSlot { service: Arc::clone(self), provider: Arc::clone(best) });
         }
         let any = |is: &dyn Fn(&Provider) -> bool| providers.iter().any(|it| is(it));
-        Err(match *self.expected_until.lock() {
+        let expected_until = *self.expected_until.lock();
+        Err(match expected_until {
             _ if any(&is_usable) => Unavailable::Busy,
-            _ if any(&|it| is_left(it) && is_leaving(it)) => Unavailable::Expected,
-            _ if any(&is_left) => Unavailable::Disconnected,
+            _ if any(&|it| is_eligible(it) && is_on_stopping_node(it)) => Unavailable::Expected,
+            _ if any(&is_eligible) => Unavailable::Disconnected,
             Some(until) if Instant::now() < until => Unavailable::Expected,
             Some(_) => Unavailable::Disconnected,
             None => Unavailable::Nobody,

@@ -204,8 +204,8 @@ async fn call_access_method(
     Err(denied(topic, action, &format!("You may not {} \"{topic}\"", about(action))))
 }
 
-/// Clients would take the codes of an interrupted call for the fate of their own request, which has
-/// not begun.
+/// Turns an interrupted call of an access method into `METHOD_BUSY`. Clients would think that their
+/// own request was interrupted, but that has not run.
 fn retryable_if_interrupted(error: MethodError, method: &str) -> MethodError {
     match ErrorCode::named(error.code()) {
         Some(ErrorCode::RequestInterrupted | ErrorCode::RequestCancelled | ErrorCode::ConnectionLost) => {

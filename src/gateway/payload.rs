@@ -55,7 +55,7 @@ pub(super) async fn read_json(
         }
         PayloadReadError::Broken(error) => invalid(format!("the body cannot be read: {error}")),
     })?;
-    if protocol::exceeds_when_parsed(&bytes, protocol::PARSED_BYTES_MAX) {
+    if base::exceeds_when_parsed(&bytes, base::PARSED_BYTES_MAX) {
         let text = "the body has too many objects and items (over 256 MiB in memory): send it in parts";
         return Err(of(ErrorCode::ValueTooLarge, text.to_owned()));
     }

@@ -9,6 +9,20 @@ pub fn unescaped_len(bytes: &[u8]) -> usize {
     skipped + by_words(&bytes[skipped..])
 }
 
+/// Returns the length of the JSON string at the start of a text, including its quotes.
+pub fn json_string_len(text: &[u8]) -> usize {
+    let mut at = 1;
+    while let Some(next) = text.get(at..).and_then(|rest| memchr::memchr2(b'"', b'\\', rest)) {
+        at += next + 1;
+        if text[at - 1] == b'"' {
+            return at;
+        }
+        // An escaped character does not end the string.
+        at += 1;
+    }
+    text.len()
+}
+
 #[inline]
 fn needs_escape(byte: u8) -> bool {
     // Flipping a bit moves the quote next to the control characters, so that one comparison finds

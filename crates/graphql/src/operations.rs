@@ -120,8 +120,7 @@ impl Operations {
             Ok(ClientMessage::Start { id, payload }) => (id, payload),
             other => return Some(other),
         };
-        let memory =
-            self.memory.another(protocol::parsed_size(text.as_bytes()) + query_bytes(&payload.query));
+        let memory = self.memory.another(base::parsed_size(text.as_bytes()) + query_bytes(&payload.query));
         drop(text);
         while self.state.lock().is_full_for_now() {
             let _late = tokio::time::timeout(CLOSE_CHECK, self.changed.notified()).await;

@@ -77,7 +77,7 @@ impl ResultBytes {
     /// Counts a result, and then parses it. The first one may have any length.
     pub(crate) fn admit(&self, result: &RawValue) -> Result<Value, MethodFailure> {
         let text = result.get().as_bytes();
-        let bytes = text.len().max(protocol::parsed_size(text) / PARSED_RATIO_MAX);
+        let bytes = text.len().max(base::parsed_size(text) / PARSED_RATIO_MAX);
         let before = self.0.fetch_add(bytes, Ordering::Relaxed);
         if before == 0 || before.saturating_add(bytes) <= RESULTS_BYTES_MAX {
             return protocol::parse_json(text).map_err(|error| MethodFailure {

@@ -11,7 +11,6 @@ pub mod json;
 mod message;
 pub mod msgpack;
 mod names;
-mod parsed_size;
 mod pattern;
 mod payload;
 mod portable;
@@ -30,7 +29,6 @@ pub use names::{
     InvalidName, METHOD_NAME_MAX, MethodName, SERVER_TOPIC_NAMESPACES, TOPIC_NAME_RULE, is_method_name,
     is_reserved, is_topic_name,
 };
-pub use parsed_size::{PARSED_BYTES_MAX, exceeds_when_parsed, parsed_size};
 pub use pattern::{InvalidPattern, TopicPattern};
 pub use payload::{Payload, PayloadError, Raw, decode_json, decode_value};
 pub use request_id::RequestId;

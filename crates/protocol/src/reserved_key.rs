@@ -13,7 +13,7 @@ use serde::Deserialize;
 
 use super::codec::Codec;
 use super::payload::{PayloadError, Raw};
-use base::RESERVED_JSON_KEYS as KEYS;
+use base::{RESERVED_JSON_KEYS as KEYS, json_string_len};
 
 /// Substrings that a JSON text with such a key must contain: a part of the key, or escaped letters.
 /// Few payloads have either.
@@ -52,7 +52,7 @@ impl Raw<'_> {
 /// Whether an object in a JSON text has a reserved key, with or without escapes.
 fn is_in_json(mut text: &[u8]) -> bool {
     while let Some(start) = memchr::memchr(b'"', text) {
-        let (string, behind) = text[start..].split_at(string_end(&text[start..]));
+        let (string, behind) = text[start..].split_at(json_string_len(&text[start..]));
         let is_key = string.len() > KEYS[1].len() && behind.trim_ascii_start().starts_with(b":");
         if is_key && serde_json::from_slice::<String>(string).is_ok_and(|key| KEYS.contains(&key.as_str())) {
             return true;
@@ -60,20 +60,6 @@ fn is_in_json(mut text: &[u8]) -> bool {
         text = behind;
     }
     false
-}
-
-/// Returns the length of the string at the start of a text, including its quotes.
-pub(crate) fn string_end(text: &[u8]) -> usize {
-    let mut at = 1;
-    while let Some(next) = text.get(at..).and_then(|rest| memchr::memchr2(b'"', b'\\', rest)) {
-        at += next + 1;
-        if text[at - 1] == b'"' {
-            return at;
-        }
-        // An escaped character does not end the string.
-        at += 1;
-    }
-    text.len()
 }
 
 /// Whether a MessagePack string equals a reserved key, or binary data, which is read as a key too.

@@ -114,5 +114,5 @@ fn size_problem(line: &[u8], bytes_max: usize) -> Option<String> {
         return Some(format!("a line has at most {bytes_max} bytes"));
     }
     let text = "the line has too many objects and items (over 256 MiB in memory): send it in parts";
-    protocol::exceeds_when_parsed(line, protocol::PARSED_BYTES_MAX).then(|| text.to_owned())
+    base::exceeds_when_parsed(line, base::PARSED_BYTES_MAX).then(|| text.to_owned())
 }

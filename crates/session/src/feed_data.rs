@@ -31,7 +31,7 @@ impl FeedData {
         envelope: Option<Value>,
         readers: usize,
     ) -> Self {
-        let parsed = envelope.as_ref().map_or(0, |it| protocol::parsed_size(it.to_string().as_bytes()));
+        let parsed = envelope.as_ref().map_or(0, |it| base::parsed_size(it.to_string().as_bytes()));
         let bytes = readers * SLOT_BYTES + parsed + data.map_or(0, |data| data.bytes.len());
         Self(Arc::new(backlog.count(Unparsed { data: data.map(Raw::to_owned), envelope }, bytes)))
     }

@@ -25,7 +25,7 @@ use telemetry::TraceContext;
 
 /// The memory that the field `peer` takes while its message waits: there are several parsed copies.
 pub(super) fn peer_bytes(peer: Raw<'_>) -> usize {
-    3 * peer.translate(Codec::Json).map_or(0, |json| protocol::parsed_size(json.as_ref()))
+    3 * peer.translate(Codec::Json).map_or(0, |json| base::parsed_size(json.as_ref()))
 }
 
 /// Forwards a request to another peer and returns the response to the caller.

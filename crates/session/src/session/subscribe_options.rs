@@ -31,8 +31,7 @@ pub struct SubscribeOptions {
 impl SubscribeOptions {
     /// About how many bytes of memory the filter and `about` take.
     pub fn bytes(&self) -> usize {
-        let about =
-            self.about.as_ref().map_or(0, |it| protocol::parsed_size(it.about.to_string().as_bytes()));
+        let about = self.about.as_ref().map_or(0, |it| base::parsed_size(it.about.to_string().as_bytes()));
         self.filter.bytes() + about
     }
 

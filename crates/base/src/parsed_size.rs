@@ -1,7 +1,7 @@
 //! The memory that a JSON text takes as a [`Value`](serde_json::Value): up to 120 times its length,
 //! because even the smallest object is a whole node of a B-tree.
 
-use super::reserved_key::string_end;
+use super::json_string_len;
 
 /// The memory that a long request may take once it is parsed: about 400,000 objects.
 pub const PARSED_BYTES_MAX: usize = 256 << 20;
@@ -26,7 +26,7 @@ pub fn parsed_size(mut text: &[u8]) -> usize {
             b',' => ITEM_BYTES,
             _ => 0,
         };
-        text = &text[if *first == b'"' { string_end(text) } else { 1 }..];
+        text = &text[if *first == b'"' { json_string_len(text) } else { 1 }..];
     }
     bytes
 }

@@ -159,6 +159,7 @@ mod topics_read_through;
 mod topics_senders;
 mod traces;
 mod typescript;
+mod universe_bombs;
 mod universe_keys;
 mod universes;
 mod unreadable_json;

@@ -15,7 +15,7 @@ pub(crate) async fn ask(peer: &mut Client, method: &str, payload: Value) -> Valu
     peer.request(method, &payload).await.unwrap_or_else(|error| panic!("{method} {payload}: {error}"))
 }
 
-async fn refused(peer: &mut Client, method: &str, payload: Value) -> (String, String, Value) {
+pub(crate) async fn refused(peer: &mut Client, method: &str, payload: Value) -> (String, String, Value) {
     match peer.request(method, &payload).await {
         Err(ClientError::Failed(failure)) => (failure.code, failure.message, failure.details),
         other => panic!("{method} {payload}: {other:?}"),
@@ -27,7 +27,7 @@ pub(crate) async fn create(peer: &mut Client, state: Value) -> String {
     made["universes"][0]["id"].as_str().unwrap().to_owned()
 }
 
-async fn fork(peer: &mut Client, universe: &str) -> String {
+pub(crate) async fn fork(peer: &mut Client, universe: &str) -> String {
     let made = ask(peer, "universe:fork", json!({ "universe": universe })).await;
     made["universes"][0]["id"].as_str().unwrap().to_owned()
 }

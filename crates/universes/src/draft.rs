@@ -20,15 +20,30 @@ pub struct StateSizes {
     pub key_bytes: u64,
     /// The number of JSON values, files and KV keys.
     pub entries: u64,
+    /// Bytes of the full paths of all JSON values and files: each is stored with its own. Those
+    /// that an earlier version has written are missing.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub path_bytes: u64,
+}
+
+fn is_zero(bytes: &u64) -> bool {
+    *bytes == 0
 }
 
 impl StateSizes {
     /// The sizes of an empty state: its JSON is `{}`.
-    pub(super) const EMPTY: Self = Self { json_bytes: 2, file_bytes: 0, key_bytes: 0, entries: 0 };
+    pub(super) const EMPTY: Self =
+        Self { json_bytes: 2, file_bytes: 0, key_bytes: 0, entries: 0, path_bytes: 0 };
 
-    /// The total number of bytes.
+    /// The total number of bytes, without `path_bytes`.
     pub fn bytes(&self) -> u64 {
         self.json_bytes + self.file_bytes + self.key_bytes
+    }
+
+    /// Counts the path of an entry that is added or removed.
+    pub(super) fn count_path(&mut self, key: &[u8], comes: bool) {
+        let bytes = key.strip_prefix(JSON).or_else(|| key.strip_prefix(FILE)).map_or(0, <[u8]>::len) as i64;
+        self.path_bytes = self.path_bytes.saturating_add_signed(if comes { bytes } else { -bytes });
     }
 }
 
@@ -45,8 +60,8 @@ pub(super) struct Limits {
 pub(super) struct Draft {
     pub(super) tree: Tree<StoreEntry>,
     pub(super) sizes: StateSizes,
-    /// The total number of bytes before the changes.
-    before: u64,
+    /// The sizes before the changes.
+    before: StateSizes,
     /// The number of entries written or removed so far.
     pub(super) changes: u64,
     /// The version that changed entries get.
@@ -56,7 +71,7 @@ pub(super) struct Draft {
 
 impl Draft {
     pub(super) fn new(tree: Tree<StoreEntry>, sizes: StateSizes, version: u64, limits: Limits) -> Self {
-        Self { tree, sizes, before: sizes.bytes(), changes: 0, version, limits }
+        Self { tree, sizes, before: sizes, changes: 0, version, limits }
     }
 
     /// Writes a value at a key. Writing an equal value is not a change.
@@ -80,6 +95,7 @@ impl Draft {
                 let name = if key.starts_with(KV) { key.len() as u64 } else { 0 };
                 *self.bytes_of(key) += now + name;
                 self.sizes.entries += 1;
+                self.sizes.count_path(key, true);
             }
         }
         self.tree.insert(key, StoreEntry { value, version: self.version, expires_at });
@@ -89,11 +105,13 @@ impl Draft {
 
     /// Checks the size limit of the state. A change that makes the state smaller is always allowed.
     pub(super) fn check_size(&self) -> Result<(), UniverseError> {
-        let (bytes, limit) = (self.sizes.bytes(), self.limits.state_bytes);
-        if bytes > limit as u64 && bytes > self.before {
-            return Err(UniverseError::TooLarge { what: "a universe", bytes, limit });
-        }
-        Ok(())
+        let limit = self.limits.state_bytes;
+        let check = |what, bytes, before| match bytes > limit as u64 && bytes > before {
+            true => Err(UniverseError::TooLarge { what, bytes, limit }),
+            false => Ok(()),
+        };
+        check("a universe", self.sizes.bytes(), self.before.bytes())?;
+        check("the list of all paths in a universe", self.sizes.path_bytes, self.before.path_bytes)
     }
 
     /// Removes a key if it exists.
@@ -104,6 +122,7 @@ impl Draft {
         self.tree.remove(key);
         *self.bytes_of(key) -= bytes;
         self.sizes.entries -= 1;
+        self.sizes.count_path(key, false);
         self.changes += 1;
         if key.starts_with(JSON) {
             self.count_member(key, false);

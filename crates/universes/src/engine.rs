@@ -45,6 +45,8 @@ pub(super) struct PendingChanges {
     /// delta.
     pub(super) bases: HashMap<UniverseId, Tree<StoreEntry>>,
     pub(super) commits: Vec<NewCommit>,
+    /// Where each of them is: a merge of many sources looks up millions of ids.
+    commit_places: HashMap<ContentId, usize>,
     pub(super) tags: BTreeMap<String, Option<ContentId>>,
     /// An upper bound of the bytes that merges and restores have taken from other states.
     pub(super) copied_bytes: u64,
@@ -193,6 +195,7 @@ impl UniverseEngine {
         base: Tree<StoreEntry>,
     ) -> ContentId {
         let id = ContentId::of(&commit.write());
+        self.effects.commit_places.insert(id, self.effects.commits.len());
         self.effects.commits.push(NewCommit { id, commit: Arc::new(commit), tree, base });
         id
     }
@@ -214,11 +217,13 @@ impl UniverseEngine {
         found.ok_or_else(|| UniverseError::UnknownCommit(text.to_owned()))
     }
 
+    fn pending_commit(&self, id: ContentId) -> Option<&NewCommit> {
+        self.effects.commits.get(*self.effects.commit_places.get(&id)?)
+    }
+
     fn known_commit(&self, id: ContentId) -> Result<Commit, UniverseError> {
-        let new = self.effects.commits.iter().find(|new| new.id == id);
-        let commit = new.map(|new| (*new.commit).clone());
-        match commit {
-            Some(commit) => Ok(commit),
+        match self.pending_commit(id) {
+            Some(new) => Ok((*new.commit).clone()),
             None => self.archive.commit(id)?.ok_or_else(|| UniverseError::UnknownCommit(id.to_string())),
         }
     }
@@ -254,7 +259,7 @@ impl UniverseEngine {
         (id, commit): &(ContentId, Commit),
         near: &Tree<StoreEntry>,
     ) -> Result<Tree<StoreEntry>, UniverseError> {
-        match self.effects.commits.iter().find(|new| new.id == *id) {
+        match self.pending_commit(*id) {
             Some(new) => Ok(new.tree.clone()),
             None => {
                 let (tree, bytes) = self.archive.load(commit.tree, near)?;
@@ -271,11 +276,9 @@ impl UniverseEngine {
         a: ContentId,
         b: ContentId,
     ) -> Result<Vec<(ContentId, Commit)>, UniverseError> {
-        ancestry::lowest_common_ancestors(a, b, |id| {
-            match self.effects.commits.iter().find(|new| new.id == id) {
-                Some(new) => Ok(Some((*new.commit).clone())),
-                None => self.archive.commit_in_history(id),
-            }
+        ancestry::lowest_common_ancestors(a, b, |id| match self.pending_commit(id) {
+            Some(new) => Ok(Some((*new.commit).clone())),
+            None => self.archive.commit_in_history(id),
         })
     }
 

@@ -4,57 +4,56 @@
 //! A colon or line feed in a name would make these lines ambiguous; our paths contain neither. The
 //! id covers files only.
 
-use std::collections::BTreeMap;
-
 use super::path::FILE;
 use store::StoreEntry;
 use trie::{ContentId, Tree};
 
-/// The entries of a directory, by name.
+/// The directories above the current file. The files of a directory follow each other in the tree,
+/// so all others are hashed already: a short request can make millions of them.
 #[derive(Default)]
-struct Directory(BTreeMap<Vec<u8>, Node>);
-
-enum Node {
-    Blob(ContentId),
-    Tree(Directory),
+struct OpenDirectories<'a> {
+    /// The lines of the root.
+    root: Vec<Vec<u8>>,
+    /// The names and the lines of the others, from the outermost on.
+    below: Vec<(&'a [u8], Vec<Vec<u8>>)>,
 }
 
 /// Computes the id of all files of a state. Directories without files do not exist.
 pub(super) fn legacy_id(tree: &Tree<StoreEntry>) -> ContentId {
-    let mut root = Directory::default();
+    let mut open = OpenDirectories::default();
     for (key, entry) in tree.prefix(FILE) {
-        let path = &key[FILE.len()..];
-        let mut place = &mut root;
-        let mut names = path.split(|byte| *byte == b'/').peekable();
-        while let Some(name) = names.next() {
-            if names.peek().is_none() {
-                place.0.insert(name.to_vec(), Node::Blob(ContentId::of(entry.value.as_bytes())));
-                break;
-            }
-            let below = place.0.entry(name.to_vec()).or_insert_with(|| Node::Tree(Directory::default()));
-            let Node::Tree(below) = below else { break };
-            place = below;
-        }
+        let mut names = key[FILE.len()..].split(|byte| *byte == b'/');
+        let file = names.next_back().unwrap_or_default();
+        let common = names.clone().zip(&open.below).take_while(|(name, open)| *name == open.0).count();
+        open.close_from(common);
+        open.below.extend(names.skip(common).map(|name| (name, Vec::new())));
+        open.add(file, "blob", ContentId::of(entry.value.as_bytes()));
     }
-    root.id()
+    open.close_from(0);
+    directory_id(open.root)
 }
 
-impl Directory {
-    /// Hashes the directory recursively. The depth is bounded by the maximum length of a path.
-    fn id(&self) -> ContentId {
-        let mut lines: Vec<Vec<u8>> = Vec::with_capacity(self.0.len());
-        for (name, node) in &self.0 {
-            let (kind, id) = match node {
-                Node::Blob(id) => ("blob", *id),
-                Node::Tree(below) => ("tree", below.id()),
-            };
-            let hex = id.to_string();
-            let end = format!(":{kind}:{}", hex.trim_start_matches("blake3:"));
-            lines.push([name.as_slice(), end.as_bytes()].concat());
-        }
-        lines.sort();
-        ContentId::of(&lines.join(&b'\n'))
+impl OpenDirectories<'_> {
+    /// Adds an entry to the innermost directory.
+    fn add(&mut self, name: &[u8], kind: &str, id: ContentId) {
+        let end = format!(":{kind}:{}", id.to_string().trim_start_matches("blake3:"));
+        let lines = self.below.last_mut().map_or(&mut self.root, |(_, lines)| lines);
+        lines.push([name, end.as_bytes()].concat());
     }
+
+    /// Hashes the directories beyond a depth, and adds each to its parent.
+    fn close_from(&mut self, depth: usize) {
+        while self.below.len() > depth
+            && let Some((name, lines)) = self.below.pop()
+        {
+            self.add(name, "tree", directory_id(lines));
+        }
+    }
+}
+
+fn directory_id(mut lines: Vec<Vec<u8>>) -> ContentId {
+    lines.sort();
+    ContentId::of(&lines.join(&b'\n'))
 }
 
 #[cfg(test)]
@@ -75,12 +74,29 @@ mod tests {
             (&[("src/lib/c.txt", "x")], "d5c9dc7a38c620d1af3c2249e355578943d96e9f2518dfb6ba12f425cd3e3345"),
         ];
         for (files, id) in golden {
-            let mut tree = Tree::new();
-            for (path, text) in files {
-                let entry = StoreEntry { value: Value::bytes(text.as_bytes()), version: 1, expires_at: 0 };
-                tree.insert(file_key(path, 100).unwrap(), entry);
-            }
-            assert_eq!(legacy_id(&tree).to_string(), format!("blake3:{id}"), "{files:?}");
+            assert_eq!(id_of(files), format!("blake3:{id}"), "{files:?}");
         }
+    }
+
+    #[test]
+    fn directories_whose_names_begin_alike_or_repeat_stay_apart() {
+        let hash = |lines: &[String]| ContentId::of(lines.join("\n").as_bytes()).to_string()[7..].to_owned();
+        let (blob, tree) =
+            (|name| format!("{name}:blob:{}", hash(&[])), |name, of| format!("{name}:tree:{}", hash(of)));
+        let with_x = [blob("x")];
+        let a = [tree("a", &with_x), blob("b"), tree("c", &with_x)];
+        let b = [tree("c", &with_x)];
+        let root = [tree("a-b", &with_x), blob("a.txt"), tree("a", &a), tree("b", &b)];
+        let files = ["a-b/x", "a.txt", "a/a/x", "a/b", "a/c/x", "b/c/x"].map(|path| (path, ""));
+        assert_eq!(id_of(&files), format!("blake3:{}", hash(&root)));
+    }
+
+    fn id_of(files: &[(&str, &str)]) -> String {
+        let mut tree = Tree::new();
+        for (path, text) in files {
+            let entry = StoreEntry { value: Value::bytes(text.as_bytes()), version: 1, expires_at: 0 };
+            tree.insert(file_key(path, 100).unwrap(), entry);
+        }
+        legacy_id(&tree).to_string()
     }
 }

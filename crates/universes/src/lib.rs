@@ -193,7 +193,7 @@ impl Universes {
         id: UniverseId,
         files: Vec<FileChange>,
     ) -> Result<UpdateResult, UniverseError> {
-        let bytes = files.iter().map(|file| file.content.as_ref().map_or(0, Vec::len)).sum();
+        let bytes = files.iter().map(|it| it.path.len() + it.content.as_ref().map_or(0, Vec::len)).sum();
         self.grow(bytes, move |engine| engine.write_files(id, files)).await
     }
 

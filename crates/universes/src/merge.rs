@@ -8,6 +8,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use serde_json::Value as Json;
+use serde_json::value::RawValue;
 
 use super::draft::Draft;
 use super::error::UniverseError;
@@ -240,15 +241,16 @@ fn united(ours: &StoreEntry, theirs: &StoreEntry) -> Option<Value> {
     if [ours, theirs].iter().any(|it| it.value.kind() != ValueKind::Json) {
         return None;
     }
-    let list = |entry: &StoreEntry| serde_json::from_slice::<Vec<Json>>(entry.value.as_bytes()).ok();
-    let (mut all, theirs) = (list(ours)?, list(theirs)?);
-    let mut there: HashSet<String> = all.iter().map(Json::to_string).collect();
-    for item in theirs {
-        if there.insert(item.to_string()) {
-            all.push(item);
-        }
-    }
-    Some(Value::json(Json::from(all).to_string().into_bytes()))
+    let (mut all, theirs) = (items(ours)?, items(theirs)?);
+    let mut there: HashSet<String> = all.iter().cloned().collect();
+    all.extend(theirs.into_iter().filter(|item| there.insert(item.clone())));
+    Some(Value::json(format!("[{}]", all.join(",")).into_bytes()))
+}
+
+/// The items of a list as canonical text. One at a time is parsed: all could take a gigabyte.
+fn items(list: &StoreEntry) -> Option<Vec<String>> {
+    let items: Vec<&RawValue> = serde_json::from_slice(list.value.as_bytes()).ok()?;
+    items.iter().map(|item| Some(serde_json::from_str::<Json>(item.get()).ok()?.to_string())).collect()
 }
 
 /// Returns the value at a key for a conflict report.

@@ -18,9 +18,10 @@ pub struct UniverseOptions {
     pub everyone: bool,
     /// The maximum number of universes.
     pub universes_max: usize,
-    /// The maximum number of universes that one request may create.
+    /// The maximum number of universes that one request may create or merge.
     pub create_max: usize,
-    /// The maximum size of one universe: its state and files, with their names.
+    /// The maximum size of one universe: its JSON, files and keys. The full paths of its values and
+    /// files may take as much again.
     pub state_bytes_max: ByteSize,
     /// The maximum size of one value or one file.
     pub value_bytes_max: ByteSize,

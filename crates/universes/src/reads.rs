@@ -13,7 +13,7 @@ use super::files::FileSnapshot;
 use super::legacy_id::legacy_id;
 use super::path::{JSON, check_pointer};
 use super::resident::load_tree;
-use super::state::json_at;
+use super::state::{check_parsed_size, json_at};
 use super::universe::{Universe, UniverseId};
 use store::StoreEntry;
 use trie::{ContentId, Tree};
@@ -67,13 +67,15 @@ impl Universes {
         at: Option<&str>,
         pointer: &str,
     ) -> Result<Option<Json>, UniverseError> {
-        Ok(self.get_with_state(id, at, pointer)?.1)
+        check_pointer(pointer, usize::MAX)?;
+        Ok(json_at(&self.tree_at(id, at)?.1, pointer))
     }
 
-    /// As [`Universes::state_at`], with the version of the universe that was read.
+    /// As [`Universes::state_at`], with the version of the universe that was read, and with a
+    /// limit for untrusted callers.
     ///
     /// # Errors
-    /// If the universe or the commit does not exist, or its state cannot be read.
+    /// Also if the value would take more than [`base::PARSED_BYTES_MAX`] beyond its text.
     pub fn get_with_state(
         &self,
         id: UniverseId,
@@ -82,6 +84,7 @@ impl Universes {
     ) -> Result<(Arc<Universe>, Option<Json>), UniverseError> {
         check_pointer(pointer, usize::MAX)?;
         let (universe, tree) = self.tree_at(id, at)?;
+        check_parsed_size(&tree, pointer)?;
         Ok((universe, json_at(&tree, pointer)))
     }
 

@@ -6,7 +6,7 @@ use serde_json::{Map, Value as Json};
 use super::draft::Draft;
 use super::error::UniverseError;
 use super::path::{JSON, PathError, escaped, json_key, unescaped};
-use base::JSON_DEPTH_MAX;
+use base::{JSON_DEPTH_MAX, PARSED_BYTES_MAX, parsed_size};
 use store::{Key, StoreEntry, Value};
 use trie::Tree;
 
@@ -151,6 +151,25 @@ pub(super) fn json_at(tree: &Tree<StoreEntry>, pointer: &str) -> Option<Json> {
         put_member(&mut object, &steps, parsed(entry));
     }
     (pointer.is_empty() || !object.is_empty()).then_some(Json::Object(object))
+}
+
+/// Checks the memory that [`json_at`] would take beyond the text. The limits of a state count only
+/// that, and a hundredth of the memory may be text.
+pub(super) fn check_parsed_size(tree: &Tree<StoreEntry>, pointer: &str) -> Result<(), UniverseError> {
+    let (key, below) = (json_key(pointer), json_key(&format!("{pointer}/")));
+    let (object, member) = (parsed_size(b"{"), parsed_size(b","));
+    let (mut bytes, mut last) = (0, &*below);
+    for (key, entry) in tree.get(&key).map(|entry| (&*key, entry)).into_iter().chain(tree.prefix(&below)) {
+        let common = key.iter().zip(last).take_while(|(one, other)| one == other).count();
+        let objects = key[common..].iter().filter(|byte| **byte == b'/').count();
+        bytes += objects * object + member + parsed_size(entry.value.as_bytes()) - entry.value.len();
+        if bytes > PARSED_BYTES_MAX {
+            let text = "the value has too many objects and members to be read at once: read its parts";
+            return Err(UniverseError::Invalid { place: "pointer", text: text.to_owned() });
+        }
+        last = key;
+    }
+    Ok(())
 }
 
 /// Inserts a value at a path of member names and creates the objects on the way.

@@ -76,6 +76,8 @@ proptest! {
             prop_assert_eq!(json_at(&draft.tree, ""), Some(state.into()));
             prop_assert_eq!(draft.sizes.json_bytes, text.len() as u64, "{}", text);
             prop_assert_eq!(draft.sizes.entries, draft.tree.len() as u64);
+            let paths = draft.tree.iter().map(|(key, _)| (key.len() - JSON.len()) as u64);
+            prop_assert_eq!(draft.sizes.path_bytes, paths.sum::<u64>());
         }
     }
 

@@ -112,7 +112,7 @@ impl UniverseHead {
     /// The most memory that its state counts for, so that replaced nodes do not add up. This is an
     /// estimate, since other universes may share them.
     pub(super) fn memory_max(&self) -> u64 {
-        2 * (self.sizes.bytes() + NODE_BYTES * self.sizes.entries) + HEAD_BYTES
+        2 * (self.sizes.bytes() + self.sizes.path_bytes + NODE_BYTES * self.sizes.entries) + HEAD_BYTES
     }
 }
 

@@ -1,5 +1,7 @@
 //! Changes the state of a universe: JSON and files.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
@@ -9,7 +11,7 @@ use super::super::error::UniverseError;
 use super::super::path::file_key;
 use super::super::path_conflict::above;
 use super::super::universe::UniverseId;
-use store::Value;
+use store::{Key, Value};
 
 /// The result of an update.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -52,8 +54,7 @@ impl UniverseEngine {
         id: UniverseId,
         files: Vec<FileChange>,
     ) -> Result<UpdateResult, UniverseError> {
-        let limit = self.options.path_bytes_max.0;
-        self.edit(id, |draft| files.into_iter().try_for_each(|file| draft.write_file(file, limit)))
+        self.edit(id, |draft| draft.write_files(files))
     }
 
     /// Applies a change to a draft of the state and stores the result.
@@ -74,25 +75,35 @@ impl UniverseEngine {
 }
 
 impl Draft {
-    fn write_file(&mut self, file: FileChange, limit: usize) -> Result<(), UniverseError> {
-        let FileChange { path, content, append } = file;
-        let key = file_key(&path, limit)?;
-        let Some(content) = content else {
-            self.remove(&key);
-            return Ok(());
-        };
+    fn write_files(&mut self, files: Vec<FileChange>) -> Result<(), UniverseError> {
+        // An append copies its file, so all that one file gets is appended at once.
+        let mut appended = BTreeMap::<Key, Vec<u8>>::new();
+        for FileChange { path, content, append } in files {
+            let key = file_key(&path, self.limits.path_bytes)?;
+            match content {
+                Some(content) if append && self.tree.get(&key).is_some() => {
+                    appended.entry(key).or_default().extend(content);
+                    continue;
+                }
+                Some(content) => self.put_file(&path, &key, content)?,
+                None => self.remove(&key),
+            }
+            appended.remove(&key);
+        }
+        appended.into_iter().try_for_each(|(key, end)| {
+            let before = self.tree.get(&key).map_or(&[][..], |entry| entry.value.as_bytes());
+            self.put(&key, Value::bytes([before, &end].concat()), 0)
+        })
+    }
+
+    fn put_file(&mut self, path: &str, key: &[u8], content: Vec<u8>) -> Result<(), UniverseError> {
         let wrong = |text: String| Err(UniverseError::Invalid { place: "files", text });
-        if above(&key).any(|above| self.tree.get(above).is_some()) {
+        if above(key).any(|above| self.tree.get(above).is_some()) {
             return wrong(format!("\"{path}\": a parent of this path is a file"));
         }
-        if self.any(&[&key, &b"/"[..]].concat()) {
+        if self.any(&[key, b"/"].concat()) {
             return wrong(format!("\"{path}\" is a directory"));
         }
-        let before = self.tree.get(&key).filter(|_| append);
-        let content = match before {
-            Some(entry) => [entry.value.as_bytes(), &content].concat(),
-            None => content,
-        };
-        self.put(&key, Value::bytes(content), 0)
+        self.put(key, Value::bytes(content), 0)
     }
 }

@@ -53,22 +53,15 @@ impl UniverseEngine {
         let MergeRequest { target, sources, strategy, on_conflict, resolutions, note } = request;
         let rules = rules(strategy, on_conflict, resolutions)?;
         check_note(&note)?;
-        if sources.is_empty() {
-            let text = "must name at least one universe".to_owned();
-            return Err(UniverseError::Invalid { place: "sourceIds", text });
-        }
-        if sources.contains(&target) {
-            let text = "a universe cannot be merged into itself".to_owned();
-            return Err(UniverseError::Invalid { place: "sourceIds", text });
-        }
+        self.check_sources(target, &sources)?;
         self.commit_if_dirty(target)?;
         let mut universe = self.universe(target)?;
         let before = universe.head.sizes.json_bytes;
         let (mut changes, mut parents) = (0, Vec::new());
         for source in sources {
-            if !parents.is_empty() {
+            if let Some(&merged) = parents.last() {
                 // The next merge begins with what this one has taken.
-                universe = self.commit(&universe, &parents, CommitNote::automatic("merge"))?.0;
+                universe = self.commit(&universe, &[merged], CommitNote::automatic("merge"))?.0;
             }
             let (theirs, base) = self.source_and_base(target, source, strategy)?;
             let head = self.universe(source)?.head.clone();
@@ -91,6 +84,17 @@ impl UniverseEngine {
         self.effects.copied_bytes += head.memory_max();
         self.put(head, resident, None);
         Ok(MergeResult { size_change, changes, commit, snapshot })
+    }
+
+    fn check_sources(&self, target: UniverseId, sources: &[UniverseId]) -> Result<(), UniverseError> {
+        let limit = self.options.create_max;
+        let text = match sources.len() {
+            0 => "must name at least one universe".to_owned(),
+            count if count > limit => format!("must name at most {limit} universes (universes.create_max)"),
+            _ if sources.contains(&target) => "a universe cannot be merged into itself".to_owned(),
+            _ => return Ok(()),
+        };
+        Err(UniverseError::Invalid { place: "sourceIds", text })
     }
 
     /// Returns the state of a source and the merge base: its lowest common ancestor with the

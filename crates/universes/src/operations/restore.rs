@@ -62,6 +62,9 @@ impl UniverseEngine {
                 None => _ = draft.tree.remove(key),
             }
         }
+        for change in before.differences(&draft.tree).filter(|it| it.before.is_none() || it.after.is_none()) {
+            draft.sizes.count_path(change.key, change.after.is_some());
+        }
         (draft.sizes.file_bytes, draft.sizes.entries) = (found.1.sizes.file_bytes, draft.tree.len() as u64);
         draft.check_size()?;
         self.effects.copied_bytes += universe.head.memory_max();

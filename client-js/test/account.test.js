@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { after, before, test } from 'node:test';
 
+import { KeyValue } from '../src/kv.js';
 import { Starling, StarlingError } from '../src/node.js';
 import { cable } from './cable.js';
 import { root, startServer, until } from './helper.js';
@@ -366,4 +367,17 @@ test('after the signing keys are revoked, a user has a new session with its logi
   } finally {
     await client.disconnect();
   }
+});
+
+test('a watch beyond the limit of its user begins once there is room', async (t) => {
+  const limited = await startServer(['serve'], { ...cheap, HELIOS__KV__WATCHES_PER_USER: '1' });
+  const { client } = await somebody({}, limited);
+  t.after(() => (client.disconnect(), limited.stop()));
+  const kv = new KeyValue(client);
+  await kv.set('b', 1);
+  const [first, second] = [kv.watchKey('a'), kv.watchKey('b')];
+  await assert.rejects(client.request('kv:watch', { key: 'c' }), /kv\.watches_per_user/);
+  assert.equal(second.entries.size, 0);
+  first.end();
+  await until('it has begun', () => second.get('b') === 1);
 });

@@ -30,13 +30,16 @@ pub struct KvOptions {
     pub namespaces: BTreeMap<String, KvNamespaceOptions>,
     /// The maximum number of watches per session.
     pub watches_max: usize,
+    /// The maximum number of watches of one user, in all sessions, because each one slows down the
+    /// writes to its keys. 0 is no limit. Anonymous callers and those with kv:any are exempt.
+    pub watches_per_user: usize,
 }
 
 impl Default for KvOptions {
     fn default() -> Self {
         let own = KvNamespaceOptions { read: KvAccess::Owner, write: KvAccess::Owner };
         let namespaces = BTreeMap::from([("user".to_owned(), own)]);
-        Self { enabled: true, everyone: false, namespaces, watches_max: 100 }
+        Self { enabled: true, everyone: false, namespaces, watches_max: 100, watches_per_user: 2_000 }
     }
 }
 

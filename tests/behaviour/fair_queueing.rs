@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::accounts::{admin, logged_in, peer_of, server, server_with, text};
 use crate::jobs::{ask, enqueue, held, job, lease, workers};
-use crate::universes::create;
+use crate::universes::{create, refused};
 use crate::wait::{found, slow_disk, until};
 
 async fn user(server: &TestServer, name: &str) -> Client {
@@ -126,4 +126,24 @@ async fn a_user_who_fills_the_queue_of_universes_leaves_places_for_others() {
         accepted += usize::from(ann.answer(&id).await.is_ok());
     }
     assert!(accepted < 500, "the queue was never full");
+}
+
+#[tokio::test]
+async fn a_user_has_a_quota_of_watches_in_all_sessions() {
+    let server = server_with(|config| config.kv.watches_per_user = 2);
+    let (token, all) = (text(&logged_in(&server, "ann").await["accessToken"]), json!({}));
+    let (mut one, mut other) = (peer_of(&server, &token).await, peer_of(&server, &token).await);
+    ask(&mut one, "kv:watch", json!({})).await;
+    let watch = ask(&mut other, "kv:watch", json!({})).await["watch"].take();
+    let (code, _, details) = refused(&mut other, "kv:watch", json!({})).await;
+    assert_eq!((&*code, details), ("RATE_LIMIT_EXCEEDED", json!({ "limit": 2 })));
+    ask(&mut user(&server, "bob").await, "kv:watch", json!({})).await;
+    let mut root = peer_of(&server, &admin(&server).await).await;
+    for _ in 0..3 {
+        ask(&mut root, "kv:watch", json!({})).await;
+    }
+    ask(&mut other, "kv:unwatch", json!({ "watch": watch })).await;
+    ask(&mut other, "kv:watch", json!({})).await;
+    one.close().await.unwrap();
+    found("an ended session has no watches", async || other.request("kv:watch", &all).await.ok()).await;
 }

@@ -27,12 +27,17 @@ pub struct BulkheadPermit {
 impl Bulkhead {
     /// Creates a bulkhead with so many places for each caller.
     pub fn new(per_caller: usize) -> Self {
-        Self { per_caller, shares: Arc::default() }
+        Self { per_caller: per_caller.min(Semaphore::MAX_PERMITS), shares: Arc::default() }
     }
 
     /// Waits until the caller has a free place. Its requests get them in order.
     pub async fn acquire(&self, caller: impl Hash) -> BulkheadPermit {
         BulkheadPermit { _permit: self.share_of(caller).acquire_owned().await.ok() }
+    }
+
+    /// Takes a place of the caller, if one is free.
+    pub fn try_acquire(&self, caller: impl Hash) -> Option<BulkheadPermit> {
+        Some(BulkheadPermit { _permit: Some(self.share_of(caller).try_acquire_owned().ok()?) })
     }
 
     fn share_of(&self, caller: impl Hash) -> Arc<Semaphore> {

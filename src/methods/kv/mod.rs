@@ -8,6 +8,7 @@ mod rules;
 mod target;
 mod values;
 mod watch;
+mod watch_limits;
 mod write;
 
 pub(super) use self::commit::{OperationEffects, effects};
@@ -47,7 +48,7 @@ pub(super) fn add(
     let mut kv = MethodNamespace { to, deps: &deps, everyone };
     let about = MethodOptions::described;
     let writes = |text| about(text).run_to_completion();
-    let watches = watch::WatchSettings::new(options.watches_max);
+    let watches = watch_limits::WatchLimits::new(options);
     kv.method(api::KV_GET, READ, about("Returns the value of a key.").read_only(), read::get);
     kv.method(api::KV_TTL, READ, about("Returns the time to live of a key.").read_only(), read::ttl);
     kv.method(api::KV_SCAN, READ, about("Lists the keys with a prefix, in order.").read_only(), read::scan);
@@ -63,7 +64,7 @@ pub(super) fn add(
     });
     let text = "Notifies the session of every change below a prefix, without gaps.";
     kv.method(api::KV_WATCH, READ, about(text).idempotent().with_session(), move |ctx, deps, params| {
-        watch::watch(ctx, deps, params, watches)
+        watch::watch(ctx, deps, params, watches.clone())
     });
     kv.method(api::KV_UNWATCH, READ, about("Ends a watch.").idempotent().with_session(), |ctx, _, params| {
         let ended = watch::unwatch(&ctx, &params);

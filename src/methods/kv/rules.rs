@@ -66,7 +66,7 @@ fn shortened(key: &str) -> String {
 }
 
 /// The permission to access all keys, whatever the rules are.
-const ANY: &str = "kv:any";
+pub(super) const ANY: &str = "kv:any";
 
 /// The access rules by namespace.
 #[derive(Clone, Debug)]

@@ -1,7 +1,6 @@
 //! `kv:watch` and `kv:unwatch`: notifies a session of every change below a prefix, in order and
 //! without gaps.
 
-use std::collections::HashMap;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
@@ -15,11 +14,11 @@ use super::super::errors;
 use super::read::{LIMIT, LIMIT_MAX, fitting};
 use super::target::KvDeps;
 use super::values::KvChange;
+use super::watch_limits::{WatchLimits, unregister_watch};
 use super::{CHANGES, ENDED, READ, stored};
 use crate::api::{Ended, KvUnwatchParams, KvWatch, KvWatchParams};
-use base::{Random, TimeSlice};
+use base::TimeSlice;
 use identity::Principal;
-use protocol::ErrorCode;
 use session::RetainedBytes;
 use session::dispatch::{Context, MethodError, SendError, Starling};
 use store::{Change, Key, StorePosition, Watch, WatchError, WatchEvent};
@@ -53,36 +52,12 @@ struct KvChanges<'a> {
     changes: &'a [KvChange],
 }
 
-/// The watches of a session.
-#[derive(Default)]
-struct Watches {
-    next: u64,
-    ends: HashMap<u64, CancellationToken>,
-}
-
-/// What all sessions of a server have in common.
-#[derive(Clone, Copy)]
-pub(super) struct WatchSettings {
-    /// The most watches of one session.
-    max: usize,
-    /// The numbers of watches follow this one. A session outlives a restart, and its client may
-    /// still end a watch from before. It is the same for all sessions, so that identical missed
-    /// notifications are in memory once.
-    start: u64,
-}
-
-impl WatchSettings {
-    pub(super) fn new(max: usize) -> Self {
-        Self { max, start: Random::initial_sequence_number() }
-    }
-}
-
 /// Starts a watch. Notifications are sent after the answer.
 pub(super) async fn watch(
     ctx: Context,
     deps: KvDeps,
     params: KvWatchParams,
-    settings: WatchSettings,
+    limits: WatchLimits,
 ) -> Result<KvWatch, MethodError> {
     let from = params.from.as_deref().map(str::parse::<StorePosition>).transpose();
     let from = from.map_err(|text| MethodError::invalid([format!("/from: {text}")]))?;
@@ -100,7 +75,7 @@ pub(super) async fn watch(
     let ended = ctx.starling().page_ended().child_token();
     let command = if only.is_some() { "GET" } else { "SCAN" };
     deps.check_read(&ctx, &deps.get(&ctx, None, READ)?, command, only.as_deref()).await?;
-    let number = register_watch(ctx.starling(), &ended, settings)?;
+    let number = limits.register_watch(&ctx, &ended)?;
     let started = match from {
         Some(_) => deps.store.watch(&prefix, from).map(|watch| (watch, None)),
         None => deps.store.watch_with_snapshot(&prefix).map(|(watch, view)| (watch, Some(view))),
@@ -130,30 +105,6 @@ pub(super) async fn watch(
 /// Ends a watch.
 pub(super) fn unwatch(ctx: &Context, params: &KvUnwatchParams) -> Ended {
     Ended { ended: unregister_watch(ctx.starling(), params.watch) }
-}
-
-fn register_watch(
-    starling: &Starling,
-    ended: &CancellationToken,
-    WatchSettings { max, start }: WatchSettings,
-) -> Result<u64, MethodError> {
-    starling.extensions().with(|watches: &mut Watches| {
-        if watches.ends.len() >= max {
-            let error = MethodError::from(ErrorCode::RequestLimitExceeded);
-            return Err(error.with_details(&json!({ "limit": max })));
-        }
-        watches.next = watches.next.max(start) + 1;
-        watches.ends.insert(watches.next, ended.clone());
-        Ok(watches.next)
-    })
-}
-
-fn unregister_watch(starling: &Starling, number: u64) -> bool {
-    let ended = starling.extensions().with(|watches: &mut Watches| watches.ends.remove(&number));
-    ended.is_some_and(|ended| {
-        ended.cancel();
-        true
-    })
 }
 
 /// Sends changes to the session until the watch, the session or its page ends.

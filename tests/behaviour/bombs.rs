@@ -252,3 +252,24 @@ async fn a_socket_io_client_that_connects_again_and_again_is_admitted_each_time(
     crate::wait::found("the last one has had its turn", is_answered).await;
     assert!(server.connection_metrics().connections_opened.get() < 100);
 }
+
+#[tokio::test]
+async fn refused_commits_leave_no_job_types_in_memory_and_lose_no_others() {
+    let directory = tempfile::tempdir().unwrap();
+    let server =
+        Server::start_with(directory.path(), &[MEASURED[0], MEASURED[1], ("HELIOS__JOBS__EVERYONE", "true")]);
+    let mut session = MockStarling::connect(&server.url).await;
+    session.request("kv:set", json!({ "key": "text", "value": "a" })).await.unwrap();
+    session.request("jobs:enqueue", json!({ "type": "kept" })).await.unwrap();
+    let mut sizes = Vec::new();
+    for round in 0..40 {
+        let jobs = (0..3_000).map(|at| json!({ "op": "enqueue", "type": format!("t{round}-{at:060}") }));
+        let operations = Vec::from_iter(jobs.chain([json!({ "op": "increment", "key": "text" })]));
+        let refusal = session.request("kv:commit", json!({ "operations": operations })).await.unwrap_err();
+        assert!(format!("{refusal:?}").contains("3000"), "{refusal:?}");
+        sizes.push(server.resident_bytes() >> 20);
+    }
+    assert!(sizes[30..].iter().min().unwrap() < &(sizes[..5].iter().max().unwrap() + 15), "{sizes:?} MiB");
+    let leased = session.request("jobs:lease", json!({ "worker": "w" })).await.unwrap();
+    assert_eq!(leased["jobs"][0]["type"], "kept");
+}

@@ -1,13 +1,15 @@
 //! The keys of deduplication IDs. Each names its job, and does not outlive it.
 
 use super::ids::{JobId, JobType};
-use super::step::{JobStep, read};
+use super::step::JobStep;
+use super::without_result::read_without_result;
 use super::{Job, JobOwner, QueueError, keys};
 use store::{Command, Expiry, Value};
 
 impl JobStep<'_> {
-    /// The job of the same type and owner that holds this deduplication ID. Its key alone does not
-    /// prove that: a legacy key is ambiguous, and a name may belong to a new account by now.
+    /// The job of the same type and owner that holds this deduplication ID, without its result. Its
+    /// key alone does not prove that: a legacy key is ambiguous, and a name may belong to a new
+    /// account by now.
     pub(super) fn dedup_holder(
         &self,
         kind: &JobType,
@@ -16,7 +18,7 @@ impl JobStep<'_> {
     ) -> Option<Job> {
         keys::dedup_and_legacy(kind, name, dedup).find_map(|key| {
             let id = self.view.value(key.as_bytes())?;
-            let job = read(self.view, std::str::from_utf8(id.as_bytes()).ok()?.parse().ok()?)?;
+            let job = read_without_result(self.view, std::str::from_utf8(id.as_bytes()).ok()?.parse().ok()?)?;
             let is_other_account = name.is_some()
                 && job.owner.as_ref().zip(owner).is_some_and(|(one, other)| one.subject != other.subject);
             (job.kind == *kind && !is_other_account).then_some(job)
@@ -56,7 +58,7 @@ impl JobStep<'_> {
     pub(super) fn delete_dedup(&mut self, id: JobId) {
         // A queue without deduplication is spared the decoding of each job.
         if self.view.count(keys::DEDUP.as_bytes()) > 0
-            && let Some(job) = read(self.view, id)
+            && let Some(job) = read_without_result(self.view, id)
         {
             self.dedup_keys(&job).into_iter().for_each(|(key, _)| self.remove(key));
         }

@@ -8,7 +8,8 @@ use super::job::{Backoff, Job, JobOwner, Status};
 use super::keys;
 use super::options::{ATTEMPTS_MAX, QueueOptions, TIMEOUT_MAX, VISIBILITY_MAX};
 use super::shares;
-use super::step::{EventKind, JobStep, PAYLOAD_INSIDE_MAX, read};
+use super::step::{EventKind, JobStep, PAYLOAD_INSIDE_MAX};
+use super::without_result::read_without_result;
 use store::{Expiry, Value};
 use telemetry::TraceContext;
 
@@ -179,7 +180,9 @@ impl JobStep<'_> {
         let reserve = if new.schedule.is_some() { self.options.waiting_max.div_ceil(10) } else { 0 };
         self.check_capacity(new.owner.as_ref(), reserve)?;
         let id = match new.id {
-            Some(id) if read(self.view, id).is_some() => return Err(QueueError::Duplicate(id)),
+            Some(id) if read_without_result(self.view, id).is_some() => {
+                return Err(QueueError::Duplicate(id));
+            }
             id => id.unwrap_or_else(JobId::generate),
         };
         if let Some(dedup) = &new.dedup {

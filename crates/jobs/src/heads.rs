@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::ops::Bound::{Excluded, Unbounded};
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use parking_lot::Mutex;
 
@@ -23,18 +24,26 @@ pub(super) type QueueHead = (QueuePlace, JobType);
 /// The families of index keys that are searched for the next job.
 const FAMILIES: [&str; 3] = [keys::READY, keys::DELAYED, keys::LEASED];
 
+/// A family with more types is swept: a commit that is refused leaves its types here, where no
+/// quota counts them.
+const UNSWEPT_TYPES_MAX: usize = 1_024;
+
 /// The first positions of all types, by family, and the types that may have too many completed
 /// jobs.
 #[derive(Debug, Default)]
 pub(super) struct Heads {
     families: [Mutex<Family>; 3],
     done: Mutex<BTreeSet<JobType>>,
+    /// The types that the last step has added to large families.
+    added: AtomicUsize,
 }
 
 #[derive(Debug, Default)]
 struct Family {
     heads: BTreeSet<QueueHead>,
     of: HashMap<JobType, QueuePlace>,
+    /// Where the sweep goes on.
+    swept: Option<QueueHead>,
 }
 
 impl Family {
@@ -53,6 +62,32 @@ impl Family {
         let later = self.of.get(kind).is_none_or(|known| **known > *place);
         if later && let Ok(kind) = kind.parse() {
             self.set(&kind, Some(place));
+        }
+    }
+
+    /// The head after another one, whether its position is true or not.
+    fn after(&self, head: Option<&QueueHead>) -> Option<QueueHead> {
+        self.heads.range((head.map_or(Unbounded, Excluded), Unbounded)).next().cloned()
+    }
+
+    /// Returns whether a position is true, and otherwise corrects it.
+    fn confirm(&mut self, view: &View, family: &str, (place, kind): &QueueHead) -> bool {
+        let prefix = keys::type_prefix(family, kind);
+        let start = [prefix.as_bytes(), place].concat();
+        let found = view.range_from(&start).next().and_then(|(key, _)| key.strip_prefix(prefix.as_bytes()));
+        let is_true = found == Some(place);
+        if !is_true {
+            self.set(kind, found);
+        }
+        is_true
+    }
+
+    /// Corrects the next so many positions, round and round.
+    fn sweep(&mut self, view: &View, family: &str, count: usize) {
+        for _ in 0..count {
+            let Some(head) = self.after(self.swept.as_ref()).or_else(|| self.after(None)) else { return };
+            self.confirm(view, family, &head);
+            self.swept = Some(head);
         }
     }
 }
@@ -75,8 +110,16 @@ impl Heads {
         self.done.lock().extend(beyond);
     }
 
-    /// Records the keys that commands are about to write.
-    pub(super) fn record(&self, commands: &[Command]) {
+    /// Records the keys that the commands of a step are about to write. Before that, it checks more
+    /// types than the last step has added, so those without jobs cannot pile up.
+    pub(super) fn record(&self, view: &View, commands: &[Command]) {
+        if let added @ 1.. = self.added.swap(0, Relaxed) {
+            // Not the leases: the effects of an acknowledgement are steps that see its lease gone,
+            // although their commit may still be refused.
+            for family in [keys::READY, keys::DELAYED] {
+                self.family(family).lock().sweep(view, family, 3 * added);
+            }
+        }
         let written = commands.iter().filter_map(|command| match command {
             Command::Set { key, .. } => Some(&**key),
             _ => None,
@@ -85,7 +128,12 @@ impl Heads {
             if let Some((family, (kind, place))) =
                 FAMILIES.iter().find_map(|it| Some((it, of_family(key, it)?)))
             {
-                self.family(family).lock().record(kind, place);
+                let mut family = self.family(family).lock();
+                let before = family.of.len().max(UNSWEPT_TYPES_MAX);
+                family.record(kind, place);
+                if family.of.len() > before {
+                    self.added.fetch_add(1, Relaxed);
+                }
             } else if let Some((kind, _)) = of_family(key, keys::DONE) {
                 let mut done = self.done.lock();
                 if !done.contains(kind) {
@@ -106,14 +154,9 @@ impl Heads {
     pub(super) fn next(&self, view: &View, family: &str, after: Option<&QueueHead>) -> Option<QueueHead> {
         let mut of_all = self.family(family).lock();
         loop {
-            let from = after.map_or(Unbounded, Excluded);
-            let (place, kind) = of_all.heads.range((from, Unbounded)).next()?.clone();
-            let prefix = keys::type_prefix(family, &kind);
-            let start = [prefix.as_bytes(), &place].concat();
-            let found = view.range_from(&start).next().map(|(key, _)| key);
-            match found.and_then(|key| key.strip_prefix(prefix.as_bytes())) {
-                Some(is) if *is == *place => return Some((place, kind)),
-                is => of_all.set(&kind, is),
+            let head = of_all.after(after)?;
+            if of_all.confirm(view, family, &head) {
+                return Some(head);
             }
         }
     }

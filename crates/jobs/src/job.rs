@@ -174,9 +174,6 @@ pub struct Job {
     /// The error of the last attempt that failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// The result that the worker returned.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "given")]
-    pub result: Option<Box<RawValue>>,
     /// When it finished.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub completed_at: Option<u64>,
@@ -211,6 +208,10 @@ pub struct Job {
     /// The last lease.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) lease: Option<LeaseRecord>,
+    // The last member, so that a record can be read without it.
+    /// The result that the worker returned.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "given")]
+    pub result: Option<Box<RawValue>>,
 }
 
 /// Reads a member that is present. `null` is a value like any other, not `None`.

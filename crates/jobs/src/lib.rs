@@ -33,6 +33,7 @@ mod keys;
 mod lease;
 mod lease_grace;
 mod lease_holders;
+mod listener;
 mod long_poll;
 mod maintenance;
 mod manage;
@@ -51,6 +52,7 @@ mod step;
 mod tick;
 mod transaction;
 mod waiting_lists;
+mod without_result;
 mod worker;
 mod worker_outcome;
 mod worker_registry;
@@ -61,7 +63,7 @@ use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use serde_json::value::RawValue;
-use tokio::sync::{Notify, mpsc};
+use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 pub use ack::{Ack, AckOutcome};
@@ -70,6 +72,7 @@ pub use error::QueueError;
 pub use ids::{InvalidJobId, InvalidJobType, JobId, JobType, LeaseToken};
 pub use job::{AttemptOutcome, Backoff, Job, JobAttempt, JobLogLine, JobOwner, Status};
 pub use lease::Lease;
+pub use listener::JobNotification;
 pub use manage::{FinishedJobFilter, ReplayOutcome};
 pub use metrics::JobMetrics;
 pub use options::{QueueOptions, TypeOptions};
@@ -84,6 +87,7 @@ pub use worker_session::{WorkerSession, WorkerStatus};
 
 use self::events::EventRecorder;
 use self::heads::Heads;
+use self::listener::JobListener;
 use self::progress::ProgressTable;
 use self::rate_limits::RateLimits;
 use self::worker_registry::WorkerRegistry;
@@ -107,35 +111,10 @@ struct Inner {
     /// Wakes the timer task, because something may be due earlier than planned.
     due_changed: Notify,
     /// The event listener, if one is registered.
-    listener: OnceLock<Listener>,
+    listener: OnceLock<JobListener>,
     draining: CancellationToken,
     polls_ended: Notify,
 }
-
-/// An event listener: its filter of jobs, and the channel that it reads.
-struct Listener {
-    wants: Box<dyn Fn(JobId) -> bool + Send + Sync>,
-    to: mpsc::Sender<JobNotification>,
-}
-
-impl std::fmt::Debug for Listener {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Listener")
-    }
-}
-
-/// A notification about a job.
-#[derive(Clone, Debug)]
-pub enum JobNotification {
-    /// The status of the job has changed.
-    Event(Box<JobEvent>),
-    /// The worker of the job has reported progress.
-    Progress(JobId, JobType, Progress),
-}
-
-/// Notifications that may wait for the listener. Beyond that, every change of a job waits
-/// (backpressure).
-const NOTIFICATIONS_MAX: usize = 10_000;
 
 impl JobQueue {
     /// Opens the job queue of a store. It gives out leases and runs timers once
@@ -167,26 +146,6 @@ impl JobQueue {
     /// The store that holds the jobs.
     pub fn store(&self) -> &Store {
         &self.0.store
-    }
-
-    /// Registers the event listener. It receives the notifications of all jobs that `wants`
-    /// accepts, in order. There can be one listener: later callers get a closed channel.
-    pub fn listen(
-        &self,
-        wants: impl Fn(JobId) -> bool + Send + Sync + 'static,
-    ) -> mpsc::Receiver<JobNotification> {
-        let (to, receiver) = mpsc::channel(NOTIFICATIONS_MAX);
-        // If there is a listener already, this one is dropped, which closes its channel.
-        let _ = self.0.listener.set(Listener { wants: Box::new(wants), to });
-        receiver
-    }
-
-    /// Notifies the event listener, if the job matches its filter.
-    async fn notify(&self, id: JobId, notification: impl FnOnce() -> JobNotification) {
-        if let Some(Listener { to, .. }) = self.0.listener.get().filter(|listener| (listener.wants)(id)) {
-            // The receiver is gone when the server stops.
-            let _ = to.send(notification()).await;
-        }
     }
 
     /// Enqueues a job. It is on disk before this returns.

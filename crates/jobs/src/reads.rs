@@ -11,6 +11,7 @@ use super::ids::{JobId, JobType};
 use super::job::{Job, Status};
 use super::schedule::{self, Schedule};
 use super::step::{payload_of, read};
+use super::without_result::read_without_result;
 use super::{JobQueue, keys};
 use store::View;
 
@@ -126,7 +127,8 @@ impl JobQueue {
 
     /// Lists jobs. With a status, the next ones to run or the first ones to finish come first;
     /// without one they are sorted by age. `from` is the cursor of the previous page. The page ends
-    /// early, but not before its first job, at a job that `fits_in` refuses.
+    /// early, but not before its first job, at a job that `fits_in` refuses. Payloads, results and
+    /// logs are left out.
     ///
     /// # Errors
     /// If `from` is not a cursor of this list.
@@ -154,14 +156,15 @@ impl JobQueue {
                     return Ok(page);
                 }
                 looked_at += 1;
-                let job = keys::id_of(key).and_then(|id| read(&view, id));
+                let job = keys::id_of(key).and_then(|id| read_without_result(&view, id));
                 let fits = |job: &Job| {
                     filter.status.is_none_or(|status| status == job.status)
                         && filter.kind.as_ref().is_none_or(|kind| *kind == job.kind)
                         && filter.owner.as_ref().is_none_or(|owner| job.is_owned_by(owner))
                         && filter.text.as_ref().is_none_or(|text| mentions(&view, job, text, &mut searched))
                 };
-                let Some(job) = job.filter(fits).map(|job| Job { payload: None, log: Vec::new(), ..job })
+                let Some(job) =
+                    job.filter(fits).map(|job| Job { payload: None, result: None, log: Vec::new(), ..job })
                 else {
                     continue;
                 };

@@ -84,7 +84,7 @@ impl JobQueue {
             let decided = transact(&mut step);
             let (commands, events) = step.into_changes();
             if decided.is_ok() {
-                queue.0.heads.record(&commands);
+                queue.0.heads.record(view, &commands);
             }
             let commands = decided.is_ok().then_some(commands);
             // If the caller has gone, it needs no answer; the commit happens all the same.

@@ -53,11 +53,7 @@ fn page(
 ) -> Result<JobList, QueueError> {
     let (mut jobs, mut bytes) = (Vec::new(), 0);
     let fits = |job: &Job| {
-        // A result may be long; `jobs:get` returns it.
-        let mut job = job.clone();
-        job.result = None;
-        let progress = queue.progress_of(job.id);
-        let shown = JobShape::with_progress(job, progress);
+        let shown = JobShape::with_progress(job.clone(), queue.progress_of(job.id));
         bytes += json_bytes(&shown);
         let fits = bytes <= ANSWER_BYTES_MAX || jobs.is_empty();
         jobs.extend(fits.then_some(shown));

@@ -1,8 +1,9 @@
-use async_graphql::dynamic::{Field, FieldFuture, Object, Schema, TypeRef};
+use async_graphql::dynamic::{DynamicRequestExt, Field, FieldFuture, FieldValue, Object, Schema, TypeRef};
 
 use super::*;
 use crate::RequestMemory;
 use crate::memory_budget::{ClientNetwork, NETWORK_BYTES_MAX};
+use crate::types::member_field;
 
 /// Queries and mutations with a field `long` of a megabyte, and a field `short`.
 fn schema(memory: &MemoryBudget) -> Schema {
@@ -60,4 +61,27 @@ async fn the_responses_of_a_batch_count_until_its_last_request_is_done() {
         assert!(schema.execute(request).await.is_ok());
         assert_eq!(is_free(), is_last);
     }
+}
+
+/// Only leaves are counted, so nothing else may be copied.
+#[tokio::test]
+async fn an_alias_does_not_copy_the_members_that_it_leaves_out() {
+    fn address(item: &Value) -> Option<usize> {
+        let Value::Object(members) = item else { return None };
+        let Value::String(text) = &members["unread"] else { return None };
+        Some(text.as_ptr().addr())
+    }
+    let probe = Field::new("address", TypeRef::named(TypeRef::STRING), |context| {
+        let item = context.parent_value.as_value().or_else(|| context.parent_value.downcast_ref());
+        FieldFuture::from_value(item.and_then(address).map(|it| it.to_string().into()))
+    });
+    let item = async_graphql::value!({ "unread": "long" });
+    let expected = address(&item).unwrap().to_string();
+    let root = Value::Object([(async_graphql::Name::new("items"), Value::List(vec![item]))].into());
+    let query = Object::new("Query").field(member_field("items", TypeRef::named_list("Item")));
+    let schema =
+        Schema::build("Query", None, None).register(query).register(Object::new("Item").field(probe));
+    let request = "{ alias: items { address } }".root_value(FieldValue::value(root));
+    let response = schema.finish().unwrap().execute(request).await;
+    assert_eq!(response.data, async_graphql::value!({ "alias": [{ "address": expected }] }));
 }

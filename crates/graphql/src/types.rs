@@ -274,10 +274,20 @@ pub(crate) fn argument(name: &str, ty: TypeRef, about: &Json) -> InputValue {
 pub(crate) fn member_field(member: &str, ty: TypeRef) -> Field {
     let name = member.to_owned();
     Field::new(member, ty, move |context: ResolverContext<'_>| {
-        let found = match context.parent_value.as_value() {
+        let found = match context.parent_value.as_value().or_else(|| context.parent_value.downcast_ref()) {
             Some(Value::Object(members)) => members.get(name.as_str()).filter(|value| **value != Value::Null),
             _ => None,
         };
-        FieldFuture::Value(found.cloned().map(FieldValue::value))
+        let is_leaf = context.item.node.selection_set.node.items.is_empty();
+        FieldFuture::Value(found.map(|it| if is_leaf { FieldValue::value(it.clone()) } else { borrowed(it) }))
     })
+}
+
+/// An object or a list of them, without a copy: only leaves count towards the size of a response,
+/// and each alias would make another one.
+fn borrowed(value: &Value) -> FieldValue<'_> {
+    match value {
+        Value::List(items) => FieldValue::list(items.iter().map(borrowed)),
+        value => FieldValue::borrowed_any(value),
+    }
 }

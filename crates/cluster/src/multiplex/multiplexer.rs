@@ -1,6 +1,6 @@
 //! One end of a link, without I/O: the streams with their flow control, and the bytes to send.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -27,6 +27,10 @@ const UNICAST_BYTES_MAX: usize = OUTPUT_BYTES_MAX / 2;
 /// The last quarter is for groups alone: their members get answers by write-through too.
 const WRITE_THROUGH_BYTES_MAX: usize = OUTPUT_BYTES_MAX / 4 * 3;
 
+/// The waiting writers that are woken together. A few large ones fill a buffer, so waking thousands
+/// for each would make a slow link cost the square of their number.
+pub(super) const WRITER_SLICE: usize = 128;
+
 /// The state of one end of a link.
 #[derive(Debug)]
 pub(super) struct Multiplexer {
@@ -39,8 +43,9 @@ pub(super) struct Multiplexer {
     /// Frames that wait for the link, and the task that writes them.
     output: Vec<u8>,
     sender: Option<Waker>,
-    /// The streams that wait for room there, in the order of their turns.
-    blocked: Vec<StreamId>,
+    /// The streams that wait for room there, by their turns, and the last turn that was given.
+    blocked: BTreeMap<u64, StreamId>,
+    last_turn: u64,
     pub(super) sent: RecentChunks,
     pub(super) received: RecentChunks,
     pub(super) phase: LinkPhase,
@@ -75,7 +80,8 @@ impl Multiplexer {
             backlog,
             output,
             sender: None,
-            blocked: Vec::new(),
+            blocked: BTreeMap::new(),
+            last_turn: 0,
             sent,
             received,
             phase: LinkPhase::Connected,
@@ -152,11 +158,16 @@ impl Multiplexer {
         if chunk.is_empty() {
             return Poll::Ready(Ok(0));
         }
-        if !has_room && !std::mem::replace(&mut stream.is_blocked, true) {
-            self.blocked.push(id);
+        // Without room in its window, it waits for a credit instead.
+        if !has_room && stream.fits(chunk.len()) {
+            self.last_turn += 1;
+            self.blocked.insert(*stream.turn.get_or_insert(self.last_turn), id);
         }
         if !has_room || !stream.reserve(chunk.len()) {
             return wait(&mut stream.writer, waker);
+        }
+        if let Some(turn) = stream.turn.take() {
+            self.blocked.remove(&turn);
         }
         self.send_chunk(id, (chunk, self.sent.age_of(chunk)), || Bytes::copy_from_slice(chunk));
         Poll::Ready(Ok(chunk.len()))
@@ -202,21 +213,19 @@ impl Multiplexer {
 
     /// Exchanges the frames that wait for an empty buffer.
     pub(super) fn poll_output(&mut self, empty: &mut Vec<u8>, waker: &Waker) -> Poll<()> {
+        // Also without frames: the last ones that were woken may no longer want to write.
+        self.wake_writers();
         if self.output.is_empty() {
             return wait(&mut self.sender, waker);
         }
-        self.wake_writers();
         std::mem::swap(&mut self.output, empty);
         Poll::Ready(())
     }
 
     fn wake_writers(&mut self) {
-        for id in self.blocked.drain(..) {
-            if let Some(stream) = self.streams.get_mut(&id) {
-                stream.is_blocked = false;
-                self.wakers.extend(stream.writer.take());
-            }
-        }
+        let blocked = std::iter::from_fn(|| self.blocked.pop_first());
+        let writers = blocked.filter_map(|(_, id)| self.streams.get_mut(&id)?.writer.take());
+        self.wakers.extend(writers.take(WRITER_SLICE));
     }
 
     /// The connection has ended: streams read what has arrived, and wait.
@@ -236,8 +245,10 @@ impl Multiplexer {
     /// The link has ended: each stream fails once it has read what has arrived.
     pub(super) fn break_off(&mut self) {
         (self.phase, self.output) = (LinkPhase::Broken, Vec::new());
-        let waiting =
-            self.streams.values_mut().flat_map(|stream| [stream.reader.take(), stream.writer.take()]);
+        let waiting = self
+            .streams
+            .values_mut()
+            .flat_map(|it| [it.reader.take(), it.writer.take(), it.close_watcher.take()]);
         self.wakers.extend(waiting.flatten().chain(self.readable.drain(..)));
     }
 
@@ -254,3 +265,7 @@ pub(super) fn wait<T>(slot: &mut Option<Waker>, waker: &Waker) -> Poll<T> {
 pub(super) fn lost() -> io::Error {
     io::Error::new(io::ErrorKind::ConnectionReset, "the link to the other node is lost")
 }
+
+#[cfg(test)]
+#[path = "multiplexer_tests.rs"]
+mod tests;

@@ -47,10 +47,14 @@ impl Multiplexer {
         Poll::Ready(Ok(()))
     }
 
-    /// Waits until either end has closed the stream, whatever is still unread here.
+    /// Waits until either end has closed the stream or the link has ended, whatever is still unread
+    /// here.
     pub(super) fn poll_closed(&mut self, id: StreamId, waker: &Waker) -> Poll<ClosedBy> {
+        let is_broken = self.is_broken();
         match self.streams.get_mut(&id) {
-            Some(stream) if stream.peer != PeerPhase::Closed => wait(&mut stream.close_watcher, waker),
+            Some(stream) if stream.peer != PeerPhase::Closed && !is_broken => {
+                wait(&mut stream.close_watcher, waker)
+            }
             Some(_) => Poll::Ready(ClosedBy::Peer),
             None => Poll::Ready(ClosedBy::ThisNode),
         }

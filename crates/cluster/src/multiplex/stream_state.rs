@@ -42,8 +42,8 @@ pub(super) struct StreamState {
     congested: bool,
     /// The same, as the other end has reported it.
     pub(super) peer_congested: bool,
-    /// Whether its writer is in the queue for room on the link.
-    pub(super) is_blocked: bool,
+    /// The place of its writer in the queue for room on the link. It keeps that until it writes.
+    pub(super) turn: Option<u64>,
     pub(super) peer: PeerPhase,
     pub(super) reader: Option<Waker>,
     pub(super) writer: Option<Waker>,
@@ -66,14 +66,22 @@ impl StreamState {
         Self { peer, ..Self::default() }
     }
 
+    /// Whether the window has room for so many bytes.
+    pub(super) fn fits(&self, bytes: usize) -> bool {
+        self.sent_with(bytes) <= WINDOW_BYTES
+    }
+
     /// Counts bytes to be sent, if they fit into the window.
     pub(super) fn reserve(&mut self, bytes: usize) -> bool {
-        let sent = self.sent_bytes + bytes + CHUNK_COST * bytes.div_ceil(CHUNK_BYTES_MAX);
-        let fits = sent <= WINDOW_BYTES;
+        let fits = self.fits(bytes);
         if fits {
-            self.sent_bytes = sent;
+            self.sent_bytes = self.sent_with(bytes);
         }
         fits
+    }
+
+    fn sent_with(&self, bytes: usize) -> usize {
+        self.sent_bytes + bytes + CHUNK_COST * bytes.div_ceil(CHUNK_BYTES_MAX)
     }
 
     /// The other end has room for so many more bytes.

@@ -223,7 +223,10 @@ async fn a_quiet_link_stays_and_a_lost_one_is_no_end_of_file() {
     sleep(10 * SILENCE_MAX).await;
     far.write_u8(7).await.unwrap();
     assert_eq!(near.read_u8().await.unwrap(), 7);
+    let closed = tokio::spawn(near.closed());
+    sleep(STUCK).await;
     leader.task.abort();
+    assert_eq!(timeout(STUCK, closed).await.unwrap().unwrap(), ClosedBy::Peer);
     for stream in [&mut near, &mut far] {
         assert_eq!(stream.read_u8().await.unwrap_err().kind(), io::ErrorKind::ConnectionReset);
     }

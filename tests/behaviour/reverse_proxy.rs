@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use helios::methods::ProxyRecords;
 use helios::proxy::{Backend, Proxy, ProxyConfig, ProxyOptions, ProxySockets, Route};
+use helios::store;
 use helios::testing::{MockStarling, TestServer};
 use serde_json::{Value, json};
 
@@ -150,6 +151,25 @@ fn follow(server: &TestServer) -> Arc<Proxy> {
     let second = Arc::new(second);
     tokio::spawn(ProxyRecords::new(Arc::clone(&second), server.store(), None).follow());
     second
+}
+
+#[tokio::test]
+async fn a_stored_route_that_cannot_be_used_denies_its_requests_and_no_others() {
+    let server = server();
+    let (root, proxy) = (with(&server, &admin(&server).await), server.proxy_addresses()[0]);
+    root.put("/admin/proxy/backends/app", json!({ "address": backend("one").to_string() })).await;
+    for (name, value) in [("of_a_newer_version", json!(1)), ("headers", json!({ "x-token": "secret\n" }))] {
+        for (path, status) in [("/other", 200), ("/", 403)] {
+            let route = json!({ "backend_pool": ["app"], "path_match": path, name: value }).to_string();
+            let set =
+                store::Command::set(&b"proxy:route:guarded"[..], store::Value::json(route.into_bytes()));
+            server.store().run(set).await.unwrap().unwrap();
+            assert_eq!(root.put("/admin/proxy/routes/all", json!({ "backend_pool": ["app"] })).await.0, 200);
+            assert_eq!(get(proxy).await.0, status, "{name} at {path}");
+        }
+        root.delete("/admin/proxy/routes/guarded").await;
+        assert_eq!(get(proxy).await.0, 200);
+    }
 }
 
 #[tokio::test]

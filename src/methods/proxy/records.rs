@@ -1,11 +1,11 @@
 //! Keeps backends and routes in the store, and the proxy up to date with them. Several proxies may
 //! share a store: each follows the changes of the others.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ::proxy::{Backend, Proxy, ProxyConfig, Route};
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 use tokio::sync::{Mutex, oneshot};
 
 use super::super::errors;
@@ -44,16 +44,18 @@ impl ProxyRecords {
 
     /// A backend as a change would find it: the proxy may lag behind the store.
     pub(super) fn backend(&self, id: &str) -> Option<Backend> {
-        if self.source.is_some() { self.proxy.backend(id) } else { self.record(BACKENDS, id) }
+        let stored = || serde_json::from_slice(self.record(BACKENDS, id)?.as_bytes()).ok();
+        if self.source.is_some() { self.proxy.backend(id) } else { stored() }
     }
 
     /// A route as a change would find it.
     pub(super) fn route(&self, id: &str) -> Option<Route> {
-        if self.source.is_some() { self.proxy.route(id) } else { self.record(ROUTES, id) }
+        let stored = || Route::from_stored(id, self.record(ROUTES, id)?.as_bytes()).ok();
+        if self.source.is_some() { self.proxy.route(id) } else { stored() }
     }
 
-    fn record<T: DeserializeOwned>(&self, prefix: &str, id: &str) -> Option<T> {
-        serde_json::from_slice(self.store.view().value(format!("{prefix}{id}").as_bytes())?.as_bytes()).ok()
+    fn record(&self, prefix: &str, id: &str) -> Option<Value> {
+        self.store.view().value(format!("{prefix}{id}").as_bytes()).cloned()
     }
 
     /// The configuration in the store.
@@ -128,13 +130,18 @@ impl ProxyRecords {
 
 /// Reads all records. Those that cannot be read are left out.
 fn read(view: &View) -> ProxyConfig {
-    ProxyConfig { backends: records(view, BACKENDS), routes: records(view, ROUTES) }
+    let backends = records(view, BACKENDS, |_, record| serde_json::from_slice(record));
+    ProxyConfig { backends, routes: records(view, ROUTES, Route::from_stored) }
 }
 
-fn records<T: DeserializeOwned, A: FromIterator<(String, T)>>(view: &View, prefix: &str) -> A {
+fn records<T>(
+    view: &View,
+    prefix: &str,
+    parse: impl Fn(&str, &[u8]) -> serde_json::Result<T>,
+) -> BTreeMap<String, T> {
     let read = view.prefix(prefix.as_bytes()).filter_map(|(key, entry)| {
         let id = String::from_utf8_lossy(&key[prefix.len()..]).into_owned();
-        match serde_json::from_slice(entry.value.as_bytes()) {
+        match parse(&id, entry.value.as_bytes()) {
             Ok(record) => Some((id, record)),
             Err(error) => {
                 tracing::error!(key = format!("{prefix}{id}"), %error, "a record of the proxy cannot be read");
@@ -148,8 +155,8 @@ fn records<T: DeserializeOwned, A: FromIterator<(String, T)>>(view: &View, prefi
 /// The commands that turn the records before into those after.
 fn difference<T: PartialEq + Serialize>(
     prefix: &str,
-    before: &std::collections::BTreeMap<String, T>,
-    after: &std::collections::BTreeMap<String, T>,
+    before: &BTreeMap<String, T>,
+    after: &BTreeMap<String, T>,
     commands: &mut Vec<Command>,
 ) {
     let key = |id: &str| format!("{prefix}{id}").into_bytes();

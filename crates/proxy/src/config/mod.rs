@@ -4,6 +4,7 @@
 
 mod backend;
 mod route;
+mod stored_route;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -117,7 +118,8 @@ mod tests {
     fn every_problem_is_named_with_its_place() {
         let text = r#"{
             "backends": { "a": { "address": "127.0.0.1" }, "b b": { "address": "127.0.0.1:1", "weight": 0 } },
-            "routes": { "r": { "path_match": "api", "backend_pool": ["a", "c"], "methods": ["get"] } }
+            "routes": { "r": { "path_match": "api", "backend_pool": ["a", "c"], "methods": ["get"],
+                "headers": { "x-token": "secret\n" } } }
         }"#;
         let config: ProxyConfig = serde_json::from_str(text).unwrap();
         let message = config.validate().unwrap_err().to_string();
@@ -127,6 +129,7 @@ mod tests {
             "backends.b b.weight",
             "routes.r.path_match",
             "routes.r.methods",
+            "routes.r.headers: the value of \"x-token\"",
             "routes.r.backend_pool: there is no backend \"c\"",
         ] {
             assert!(message.contains(place), "{place} is not in {message}");

@@ -194,17 +194,21 @@ fn is_token(text: &str) -> bool {
 
 impl HeaderEdits {
     fn problem(&self) -> Option<String> {
-        let names = self.set.keys().chain(&self.remove);
-        let wrong = names.into_iter().find(|name| !is_token(name));
-        let value = self.set.iter().find(|(_, value)| HeaderValue::from_str(value).is_err());
         let fixed = ["connection", "content-length", "transfer-encoding", "upgrade"];
         let names = self.set.keys().chain(&self.remove);
         let fixed = names.into_iter().find(|name| fixed.iter().any(|it| name.eq_ignore_ascii_case(it)));
-        wrong
-            .map(|name| format!("\"{name}\" is not the name of a header"))
-            .or_else(|| value.map(|(name, _)| format!("the value of \"{name}\" has invalid characters")))
+        let removed = self.remove.iter().map(|name| (name, ""));
+        headers_problem(self.set.iter().map(|(name, value)| (name, &**value)).chain(removed))
             .or_else(|| fixed.map(|name| format!("\"{name}\" is set by the proxy itself")))
     }
+}
+
+/// What is wrong with the first invalid name or value.
+fn headers_problem<'a>(mut headers: impl Iterator<Item = (&'a String, &'a str)>) -> Option<String> {
+    headers.find_map(|(name, value)| match HeaderValue::from_str(value) {
+        _ if !is_token(name) => Some(format!("\"{name}\" is not the name of a header")),
+        parsed => parsed.err().map(|_| format!("the value of \"{name}\" has invalid characters")),
+    })
 }
 
 impl Route {
@@ -233,8 +237,7 @@ impl Route {
             Method::from_bytes(method.as_bytes()).is_err() || method.bytes().any(|it| it.is_ascii_lowercase())
         });
         add("methods", method.map(|method| format!("\"{method}\" is not a method such as GET")));
-        let header = self.headers.keys().find(|name| !is_token(name));
-        add("headers", header.map(|name| format!("\"{name}\" is not the name of a header")));
+        add("headers", headers_problem(self.headers.iter().map(|(name, value)| (name, &**value))));
         add("backend_pool", self.backend_pool.is_empty().then(|| "must name at least one backend".into()));
         add(
             "hash_by",

@@ -1,0 +1,35 @@
+//! Routes that another version has stored. One that cannot be used fails closed: if it were left
+//! out, its requests would go to other routes, past its access rules.
+
+use http::HeaderValue;
+use serde_json::{Map, Value};
+
+use super::Route;
+
+/// The members that say which requests a route gets, and the one that no route may lack.
+const MATCHING: [&str; 6] = ["host_match", "path_match", "methods", "headers", "priority", "backend_pool"];
+
+impl Route {
+    /// Parses a stored route. If it has unknown settings or a header that no request can have, the
+    /// result matches its requests and denies them all.
+    ///
+    /// # Errors
+    /// If not even its requests are known.
+    pub fn from_stored(id: &str, record: &[u8]) -> serde_json::Result<Self> {
+        let is_valid = |value: &String| HeaderValue::from_str(value).is_ok();
+        let error = match serde_json::from_slice::<Self>(record) {
+            Ok(route) if route.headers.values().all(is_valid) => return Ok(route),
+            Ok(_) => "a value in headers has invalid characters".to_owned(),
+            Err(error) => error.to_string(),
+        };
+        let mut members: Map<String, Value> = serde_json::from_slice(record)?;
+        members.retain(|name, _| MATCHING.contains(&name.as_str()));
+        let mut route: Self = serde_json::from_value(members.into())?;
+        if route.backend_pool.is_empty() {
+            return Err(serde::de::Error::missing_field("backend_pool"));
+        }
+        route.headers.retain(|_, value| is_valid(value));
+        tracing::error!(route = id, error, "a stored route denies all requests until it is set again");
+        Ok(Self { deny: vec!["0.0.0.0/0".into(), "::/0".into()], ..route })
+    }
+}

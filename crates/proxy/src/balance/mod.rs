@@ -17,6 +17,11 @@ use crate::endpoint::{BackendEndpoint, Generation, Permit};
 use crate::health::Availability;
 use base::Random;
 
+/// Consistent hashing with bounded loads: a backend is passed by above 1.25 times its share of the
+/// running requests, plus so many. Without these, a client of a quiet pool would lose its backend
+/// to its own second request.
+const HASH_LOAD_SLACK: f64 = 100.0;
+
 /// The backends of a route.
 #[derive(Debug)]
 pub(crate) struct Pool {
@@ -162,7 +167,7 @@ impl Pool {
                 let roomy = |index: &usize| {
                     let member = &self.members[*index];
                     let share = f64::from(member.weight) / f64::from(selection.weight);
-                    f64::from(member.endpoint.running()) < (1.25 * f64::from(running + 1) * share).ceil()
+                    f64::from(member.endpoint.running()) < 1.25 * f64::from(running) * share + HASH_LOAD_SLACK
                 };
                 let usable = |index: &usize| free(index) && selection.available.contains(index);
                 let mut near = self.ring.from(hash).filter(usable);
@@ -196,9 +201,12 @@ impl Pool {
         Some(if cost(other) < cost(one) { other } else { one })
     }
 
-    /// The available member that a sticky cookie names.
+    /// The member that a sticky cookie names, if it is available here or ready in another zone.
     fn tagged(&self, selection: &Selection, tag: &str) -> Option<usize> {
-        selection.available.iter().copied().find(|index| sticky_tag(&self.members[*index].endpoint.id) == tag)
+        let endpoint = |index: usize| &self.members[index].endpoint;
+        let ready =
+            selection.reserve.iter().filter(|it| endpoint(**it).availability() == Availability::Ready);
+        selection.available.iter().chain(ready).copied().find(|index| sticky_tag(&endpoint(*index).id) == tag)
     }
 
     /// Those that get requests now; computed again when the availability of a backend has changed.

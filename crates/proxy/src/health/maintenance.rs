@@ -45,6 +45,7 @@ fn eject_outliers(table: &RoutingTable) {
         let members: Vec<&Arc<BackendEndpoint>> =
             route.pool.members().iter().map(|member| &member.endpoint).collect();
         let ready = |endpoint: &&&Arc<BackendEndpoint>| endpoint.availability() == Availability::Ready;
+        let has_affinity = route.hash_by.is_some() || route.sticky_cookie.is_some();
         let mut healthy = members.iter().filter(ready).count();
         for (index, endpoint) in members.iter().enumerate() {
             // At most half of a pool is ejected.
@@ -53,7 +54,7 @@ fn eject_outliers(table: &RoutingTable) {
             }
             let others = members.iter().enumerate().filter(|(other, _)| *other != index);
             let others: Vec<Sample> = others.map(|(_, endpoint)| sample(endpoint)).collect();
-            if let Some(reason) = outlier(sample(endpoint), &others) {
+            if let Some(reason) = outlier(sample(endpoint), &others, has_affinity) {
                 tracing::warn!(backend = &*endpoint.id, reason, "a backend is ejected");
                 endpoint.apply(HealthEvent::Ejected);
                 endpoint.latency.forget();

@@ -107,6 +107,30 @@ fn the_same_key_leads_to_the_same_backend() {
 }
 
 #[test]
+fn a_key_leaves_its_backend_only_if_that_has_far_more_than_its_share() {
+    let backends = ["one", "two", "three"].map(Backend::start);
+    let route = Route { algorithm: BalancingAlgorithm::ConsistentHash, ..Route::default() };
+    let server = start_with(&options(), &backends.each_ref(), route);
+    let own = server.get("/").body().to_owned();
+    let mut streams = Vec::new();
+    for (running, stays) in [(1, true), (100, true), (200, false)] {
+        while streams.len() < running {
+            let mut stream = server.connect();
+            stream
+                .write_all(
+                    b"GET /upgrade HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: shout\r\n\r\n",
+                )
+                .unwrap();
+            stream.peek(&mut [0]).unwrap();
+            streams.push(stream);
+        }
+        let most = server.proxy.status().backends.iter().map(|backend| backend.active_connections).max();
+        assert_eq!(most >= Some(running as _), stays, "{most:?} of {running}");
+        assert!(!stays || server.get("/").body() == own, "beside {running}");
+    }
+}
+
+#[test]
 fn a_cookie_keeps_a_client_on_its_backend() {
     let backends = ["one", "two"].map(Backend::start);
     let server = start_with(
@@ -152,4 +176,28 @@ fn another_zone_takes_the_requests_during_a_trial() {
     trial.write_all(b"GET /slow/20000 HTTP/1.1\r\nHost: a\r\n\r\n").unwrap();
     eventually("the trial runs", || near.requests() == 6);
     assert_eq!(server.get("/").body(), "far");
+}
+
+#[test]
+fn a_cookie_may_name_a_backend_of_another_zone() {
+    let (server, [_near, far]) = zoned();
+    let mut records = server.proxy.config();
+    records.routes.get_mut("all").unwrap().sticky_cookie = "server".into();
+    server.apply(records.clone());
+    let of_far_zone = start_with(&options(), &[], Route::default());
+    records.backends.get_mut("b0").unwrap().draining = true;
+    of_far_zone.apply(records);
+    let cookie = of_far_zone.get("/").header("set-cookie").unwrap().split(';').next().unwrap().to_owned();
+    let with = format!("GET / HTTP/1.1\r\nHost: a\r\nCookie: {cookie}\r\nConnection: close\r\n\r\n");
+    let answer = server.ask(&with);
+    assert_eq!((answer.body(), answer.header("set-cookie")), ("far", None));
+    far.kill();
+    assert_eq!(server.ask(&with).body(), "near");
+}
+
+#[test]
+fn a_backend_that_gets_all_requests_and_fails_them_is_ejected() {
+    let (server, _backends) = zoned();
+    eventually("another one is asked", || server.get("/status/500").body() == "far");
+    assert_eq!(server.backend("b0").state, proxy::BackendState::Ejected);
 }

@@ -14,9 +14,9 @@ use super::tls::TlsError;
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// A TLS configuration that is loaded again when one of its files has changed.
-pub struct ReloadingTls<T> {
+pub struct ReloadingTls<T, E = TlsError> {
     files: Vec<PathBuf>,
-    load: Box<dyn Fn() -> Result<T, TlsError> + Send + Sync>,
+    load: Box<dyn Fn() -> Result<T, E> + Send + Sync>,
     current: ArcSwap<T>,
     checked: Mutex<CheckedFiles>,
 }
@@ -28,15 +28,15 @@ struct CheckedFiles {
     are_loaded: bool,
 }
 
-impl<T> ReloadingTls<T> {
+impl<T, E: fmt::Display> ReloadingTls<T, E> {
     /// Calls `load` now, and after each change of `files`.
     ///
     /// # Errors
     /// Those of the first call.
     pub fn open(
         files: Vec<PathBuf>,
-        load: impl Fn() -> Result<T, TlsError> + Send + Sync + 'static,
-    ) -> Result<Self, TlsError> {
+        load: impl Fn() -> Result<T, E> + Send + Sync + 'static,
+    ) -> Result<Self, E> {
         let checked =
             Mutex::new(CheckedFiles { at: Instant::now(), modified: modified(&files), are_loaded: true });
         Ok(Self { files, current: ArcSwap::from_pointee(load()?), load: Box::new(load), checked })
@@ -73,7 +73,7 @@ fn modified(files: &[PathBuf]) -> Vec<Option<SystemTime>> {
     files.iter().map(|path| path.metadata().and_then(|about| about.modified()).ok()).collect()
 }
 
-impl<T> fmt::Debug for ReloadingTls<T> {
+impl<T, E> fmt::Debug for ReloadingTls<T, E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(&self.files).finish()
     }

@@ -117,10 +117,10 @@ impl HttpCaller {
             metrics.backend("hooks"),
             &Arc::default(),
         ));
+        let resolver = Arc::new(resolver(&[]).map_err(|error| wrong(error.to_string()))?);
         let runtime =
             Builder::new_current_thread().enable_all().build().map_err(|error| wrong(error.to_string()))?;
         let background = runtime.handle().clone();
-        let resolver = Arc::new(resolver(&[]).map_err(|error| wrong(error.to_string()))?);
         let watched = Arc::clone(&endpoint);
         let work = move || runtime.block_on(watch(watched, resolver));
         thread::Builder::new()
@@ -222,7 +222,7 @@ impl Caller {
         let mut head = BytesMut::new();
         write_request(&mut head, &parts, length, &endpoint.server.address);
         let request = OutgoingRequest { method: parts.method, head, length, body: RequestBody::text(body) };
-        let mut exchange = Exchange::new(connection, (Arc::clone(endpoint), 0), request);
+        let mut exchange = Exchange::new(connection, Some((Arc::clone(endpoint), 0)), request);
         let head = poll_fn(|cx| exchange.poll_head(cx, &mut |_| {})).await?;
         let mut text = Vec::new();
         while let Some(frame) = poll_fn(|cx| Pin::new(&mut exchange).poll_frame(cx)).await {

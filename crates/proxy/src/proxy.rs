@@ -78,8 +78,10 @@ impl Proxy {
         };
         let addresses =
             listeners.iter().map(|listener| listener.socket.local_addr()).collect::<Result<_, _>>();
+        // Before the runtime: an error would drop that, which panics in an async caller.
+        let resolver = Arc::new(resolver(&options.resolvers)?);
         let runtime = Builder::new_current_thread().enable_all().build().map_err(ProxyStartError::Threads)?;
-        let (background, resolver) = (runtime.handle().clone(), Arc::new(resolver(&options.resolvers)?));
+        let background = runtime.handle().clone();
         let (health, named) = (Arc::clone(&shared), thread::Builder::new().name("proxy-health".into()));
         let health = named.spawn(move || runtime.block_on(maintain_health(health)));
         let mut threads = vec![health.map_err(ProxyStartError::Threads)?];

@@ -51,7 +51,10 @@ pub(super) async fn serve(
         async move {
             // REFUSED_STREAM tells the client that it can send the request again.
             let stream = stream.ok_or(h2::Error::from(h2::Reason::REFUSED_STREAM))?;
+            let unanswered = Arc::clone(&streams.unanswered);
             let response: Response<ResponseBody> = answer(&worker, &peer, request, &streams).await;
+            drop(unanswered);
+            stream.moved();
             Ok::<_, h2::Error>(response.map(|body| body.counted(stream)))
         }
     });
@@ -73,7 +76,7 @@ pub(super) async fn serve(
             }
             () = tokio::time::sleep(LOOK) => {
                 let now = streams.moved.load(Ordering::Relaxed);
-                if std::mem::replace(&mut seen, now) != now {
+                if std::mem::replace(&mut seen, now) != now || Arc::strong_count(&streams.unanswered) > 1 {
                     since = Instant::now();
                 }
                 let open = streams.open.load(Ordering::Relaxed);
@@ -100,6 +103,8 @@ pub(crate) struct Streams {
     open: AtomicUsize,
     /// Increases with everything that happens.
     moved: AtomicU64,
+    /// Each request holds a clone until its response begins. `response_timeout` limits that wait.
+    unanswered: Arc<()>,
 }
 
 impl Streams {

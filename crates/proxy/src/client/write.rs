@@ -63,14 +63,16 @@ pub(super) async fn write_answer(
     write_response(client.lock().output.text(), head.status, &head.headers, declared, connection);
     let mut framing = if bodiless { Framing::Nothing } else { length.into() };
     let (mut complete, mut cut) = (false, None);
-    deadline.set(style.idle);
+    let ends = body.ends();
+    let moved = |deadline: &mut Deadline| deadline.set_within(style.idle, ends);
+    moved(deadline);
     poll_fn(|cx| {
         while !complete {
             if client.lock().output.remaining() >= OUTPUT_MAX {
-                ready!(poll_write(client, cx, style.idle, deadline))?;
+                ready!(poll_write(client, cx, moved, deadline))?;
             }
             let Poll::Ready(frame) = Pin::new(&mut body).poll_frame(cx) else {
-                ready!(poll_write(client, cx, style.idle, deadline))?;
+                ready!(poll_write(client, cx, moved, deadline))?;
                 // Nothing to write: a client that has left would not be noticed.
                 if client.lock().poll_gone(cx).is_ready() {
                     return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
@@ -85,20 +87,20 @@ pub(super) async fn write_answer(
                 // The client gets what there is before it learns that this is not all.
                 Err(error) => (complete, cut) = (true, Some(error)),
             }
-            deadline.set(style.idle);
+            moved(deadline);
         }
-        ready!(poll_write(client, cx, style.idle, deadline))?;
+        ready!(poll_write(client, cx, moved, deadline))?;
         Poll::Ready(cut.take().map_or(Ok(()), Err))
     })
     .await?;
     Ok(keep_alive)
 }
 
-/// Writes all output, within the time limit for each step.
+/// Writes all output, within the time limit that `moved` sets after each step.
 fn poll_write(
     client: &SharedClient,
     cx: &mut Context<'_>,
-    idle: Duration,
+    moved: impl Fn(&mut Deadline),
     deadline: &mut Deadline,
 ) -> Poll<io::Result<()>> {
     let mut client = client.lock();
@@ -106,7 +108,7 @@ fn poll_write(
     let written = client.poll_flush(cx);
     if written.is_pending() {
         if client.output.remaining() < before {
-            deadline.set(idle);
+            moved(deadline);
         }
         return deadline.poll_passed(cx).map(|()| Err(io::ErrorKind::TimedOut.into()));
     }

@@ -109,7 +109,7 @@ impl Attempt<'_> {
             write_request(&mut head, self.parts, self.length, &permit.server.address);
             let request =
                 OutgoingRequest { method: self.parts.method.clone(), head, length: self.length, body };
-            let mut exchange = Exchange::new(connection, (Arc::clone(permit), worker), request);
+            let mut exchange = Exchange::new(connection, Some((Arc::clone(permit), worker)), request);
             match self.response(&mut exchange).await {
                 Ok(head) if head.parts.status == StatusCode::SWITCHING_PROTOCOLS => {
                     let Some((transport, early)) = exchange.into_tunnel().filter(|_| self.upgrade) else {

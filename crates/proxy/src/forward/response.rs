@@ -99,6 +99,11 @@ impl ResponseBody {
         self.length
     }
 
+    /// When the whole request must be over, if its route has a timeout.
+    pub(crate) fn ends(&self) -> Option<Instant> {
+        self.timeout.as_ref().map(|timeout| timeout.deadline())
+    }
+
     /// Whether it comes from the proxy itself.
     pub(crate) fn is_own(&self) -> bool {
         matches!(self.source, ResponseSource::Text(_))
@@ -112,7 +117,7 @@ impl ResponseBody {
                 .poll_frame(cx)
                 .map(|frame| frame.map(|frame| frame.map_err(UpstreamFailure::Http2))),
         };
-        if frame.is_pending()
+        if !matches!(frame, Poll::Ready(None))
             && let Some(timeout) = &mut self.timeout
             && timeout.as_mut().poll(cx).is_ready()
         {

@@ -35,15 +35,13 @@ impl Attempt<'_> {
         self.within_route_timeout(limit)
     }
 
-    /// Shortens a time limit to what is left for the whole request.
+    /// Shortens a time limit to what is left for the whole request. Zero is no limit.
     pub(super) fn within_route_timeout(&self, limit: Duration) -> Duration {
-        match self.route.timeout.is_zero() {
-            true => limit,
-            // Zero would be no limit.
-            false => limit
-                .min(self.route.timeout.saturating_sub(self.started.elapsed()))
-                .max(Duration::from_millis(1)),
+        if self.route.timeout.is_zero() {
+            return limit;
         }
+        let left = self.route.timeout.saturating_sub(self.started.elapsed()).max(Duration::from_millis(1));
+        if limit.is_zero() { left } else { limit.min(left) }
     }
 
     /// Attributes a timeout to the client, the backend or neither. A route's timeout is a failure

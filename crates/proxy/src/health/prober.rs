@@ -104,8 +104,8 @@ async fn run(endpoint: &Arc<BackendEndpoint>, check: &HealthCheck) -> Result<Che
     write_request(&mut head, &parts, BodyLength::Empty, host);
     let request =
         OutgoingRequest { method: parts.method, head, length: BodyLength::Empty, body: RequestBody::EMPTY };
-    let mut exchange =
-        Exchange::new(BackendConnection::new(Instant::now(), transport), (Arc::clone(endpoint), 0), request);
+    // The backend will close the connection, also if its response does not say so.
+    let mut exchange = Exchange::new(BackendConnection::new(Instant::now(), transport), None, request);
     let head = poll_fn(|cx| exchange.poll_head(cx, &mut |_| {})).await.map_err(text)?;
     judge(check, head.parts.status, exchange).await
 }

@@ -27,7 +27,13 @@ impl Deadline {
 
     /// Starts a new limit; zero is none.
     pub(crate) fn set(&mut self, limit: Duration) {
-        self.at = Instant::now() + if limit.is_zero() { NEVER } else { limit };
+        self.set_within(limit, None);
+    }
+
+    /// Starts a new limit, which passes at `latest` if that is earlier.
+    pub(crate) fn set_within(&mut self, limit: Duration, latest: Option<Instant>) {
+        let at = Instant::now() + if limit.is_zero() { NEVER } else { limit };
+        self.at = latest.map_or(at, |latest| latest.min(at));
         if self.at < self.timer.deadline() {
             self.timer.as_mut().reset(self.at);
         }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use base::race_attempts;
+use listener::ReloadingTls;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
@@ -27,11 +28,12 @@ pub(crate) struct Connector {
     tls: Option<BackendTls>,
 }
 
-/// The TLS settings of a backend. Its certificate authorities are read until that succeeds.
+/// The TLS settings of a backend. Its certificate authorities are read until that succeeds, and
+/// again when their file has changed.
 struct BackendTls {
     options: UpstreamTls,
     host: String,
-    loaded: OnceLock<ClientTls>,
+    loaded: OnceLock<ReloadingTls<ClientTls, String>>,
 }
 
 /// TLS to a backend. It must be known before which version of HTTP will be spoken.
@@ -113,12 +115,13 @@ impl Connector {
 }
 
 impl BackendTls {
-    fn load(&self) -> Result<&ClientTls, String> {
+    fn load(&self) -> Result<Arc<ClientTls>, String> {
         if let Some(loaded) = self.loaded.get() {
-            return Ok(loaded);
+            return Ok(loaded.current());
         }
-        let loaded = client_tls(&self.options, &self.host)?;
-        Ok(self.loaded.get_or_init(|| loaded))
+        let (options, host) = (self.options.clone(), self.host.clone());
+        let loaded = ReloadingTls::open(vec![options.ca.clone()], move || client_tls(&options, &host))?;
+        Ok(self.loaded.get_or_init(|| loaded).current())
     }
 }
 

@@ -44,8 +44,8 @@ pub(crate) struct OutgoingRequest {
 pub(crate) struct Exchange {
     /// None once it was returned.
     connection: Option<BackendConnection>,
-    /// Where the connection belongs.
-    home: (Arc<BackendEndpoint>, usize),
+    /// Where the connection belongs; `None` if it is not used again.
+    home: Option<(Arc<BackendEndpoint>, usize)>,
     method: Method,
     output: WriteQueue,
     body: RequestBody,
@@ -68,7 +68,7 @@ pub(crate) struct Exchange {
 impl Exchange {
     pub(crate) fn new(
         connection: BackendConnection,
-        home: (Arc<BackendEndpoint>, usize),
+        home: Option<(Arc<BackendEndpoint>, usize)>,
         request: OutgoingRequest,
     ) -> Self {
         let mut output = WriteQueue::default();
@@ -180,9 +180,9 @@ impl Exchange {
 
     /// Returns the connection for the next request, if it is in a clean state.
     fn finish(&mut self) {
-        let (endpoint, worker) = &self.home;
         let clean = self.reusable && !self.sending && self.broken.is_none();
         if let Some(connection) = self.connection.take().filter(|it| clean && it.input.is_empty())
+            && let Some((endpoint, worker)) = &self.home
             && !endpoint.retired.is_cancelled()
         {
             endpoint.idle.put(*worker, connection);

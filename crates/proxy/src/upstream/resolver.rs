@@ -54,9 +54,12 @@ pub(crate) async fn follow_name(endpoint: Arc<BackendEndpoint>, resolver: Arc<Re
 
 /// Resolves names by these servers, or by those of the system.
 pub(crate) fn resolver(servers: &[String]) -> Result<Resolver, ProxyStartError> {
-    let wrong = |error: &dyn std::fmt::Display| ProxyStartError::Resolver(error.to_string());
     if servers.is_empty() {
-        return Resolver::builder_tokio().and_then(ResolverBuilder::build).map_err(|error| wrong(&error));
+        // As in the C library. Addresses and the names of /etc/hosts need no server at all.
+        return Resolver::builder_tokio().and_then(ResolverBuilder::build).or_else(|error| {
+            tracing::warn!(%error, "the DNS settings of the system cannot be used: 127.0.0.1 is asked");
+            resolver(&["127.0.0.1:53".to_owned()])
+        });
     }
     let servers = servers.iter().filter_map(|text| resolver_address(text)).map(|address| {
         let mut server = NameServerConfig::udp_and_tcp(address.ip());
@@ -69,5 +72,5 @@ pub(crate) fn resolver(servers: &[String]) -> Result<Resolver, ProxyStartError> 
     let config = ResolverConfig::from_name_servers(servers.collect());
     Resolver::builder_with_config(config, TokioRuntimeProvider::default())
         .build()
-        .map_err(|error| wrong(&error))
+        .map_err(|error| ProxyStartError::Resolver(error.to_string()))
 }

@@ -164,6 +164,11 @@ fn serve(state: &State, stream: TcpStream) {
             state.checks.fetch_add(1, Ordering::SeqCst);
             let status = if state.sick.load(Ordering::SeqCst) { "500 Sick" } else { "200 OK" };
             let _ = write!(writer, "HTTP/1.1 {status}\r\ncontent-length: 2\r\n\r\nok");
+            if head.contains("connection: close") {
+                // The close may come late, and the response need not announce it.
+                drop(reader.read_line(&mut head));
+                return;
+            }
             continue;
         }
         if !std::mem::replace(&mut is_counted, true) {

@@ -106,6 +106,18 @@ fn no_backend_gets_a_request_after_the_timeout_of_its_route() {
 }
 
 #[test]
+fn the_connection_of_a_check_carries_no_request() {
+    let backend = Backend::start("one");
+    let server = start_with(&ProxyOptions { workers: 1, ..options() }, &[], Route::default());
+    let mut records = quick(config(&[&backend], Route::default()));
+    records.backends.get_mut("b0").unwrap().health.body = "ok".into();
+    server.apply(records);
+    eventually("it was checked", || backend.checks() > 1);
+    let answer = server.ask("POST / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n");
+    assert_eq!(answer.status(), 200);
+}
+
+#[test]
 fn a_retry_with_little_time_left_does_not_count_against_its_backend() {
     let backends = ["one", "two"].map(Backend::start);
     let (response_timeout, timeout) = (Some(DurationOption::millis(800)), DurationOption::secs(1));

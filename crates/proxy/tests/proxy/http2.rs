@@ -16,7 +16,7 @@ use proxy::{Backend as Record, ProxyConfig, ProxyOptions, Route, UpstreamTls};
 use super::backend::Backend;
 use super::setup::{Answer, Server, eventually, options, start, start_with};
 
-fn curl(arguments: &[&str]) -> String {
+pub(super) fn curl(arguments: &[&str]) -> String {
     let output =
         Command::new("curl").args(["-s", "--max-time", "20", "--noproxy", "*"]).args(arguments).output();
     let output = output.unwrap();

@@ -8,6 +8,7 @@ extern crate helios_proxy as proxy;
 
 mod admission;
 mod backend;
+mod backend_tls;
 mod balancing;
 mod chaos;
 mod configuration;
@@ -20,4 +21,5 @@ mod slow_handshake;
 mod slow_upload;
 mod smuggling;
 mod streaming;
+mod timeouts;
 mod upgrades;

@@ -160,13 +160,20 @@ async fn a_stored_route_that_cannot_be_used_denies_its_requests_and_no_others() 
     root.put("/admin/proxy/backends/app", json!({ "address": backend("one").to_string() })).await;
     for (name, value) in [("of_a_newer_version", json!(1)), ("headers", json!({ "x-token": "secret\n" }))] {
         for (path, status) in [("/other", 200), ("/", 403)] {
-            let route = json!({ "backend_pool": ["app"], "path_match": path, name: value }).to_string();
+            let route =
+                json!({ "backend_pool": ["unreadable"], "path_match": path, name: value }).to_string();
             let set =
                 store::Command::set(&b"proxy:route:guarded"[..], store::Value::json(route.into_bytes()));
             server.store().run(set).await.unwrap().unwrap();
             assert_eq!(root.put("/admin/proxy/routes/all", json!({ "backend_pool": ["app"] })).await.0, 200);
             assert_eq!(get(proxy).await.0, status, "{name} at {path}");
         }
+        let mut shown =
+            root.post("/api/v1/rpc/proxy:getRoute", json!({ "id": "guarded" })).await.1["data"].take();
+        shown.as_object_mut().unwrap().remove("id");
+        let edit = json!({ "id": "guarded", "route": { "backend_pool": ["app"] }, "expected": shown });
+        let (status, answer) = root.post("/api/v1/rpc/proxy:setRoute", edit).await;
+        assert!(status == 409 && answer.to_string().contains("replace it"), "{answer}");
         root.delete("/admin/proxy/routes/guarded").await;
         assert_eq!(get(proxy).await.0, 200);
     }

@@ -154,7 +154,7 @@ pub(super) fn json_at(tree: &Tree<StoreEntry>, pointer: &str) -> Option<Json> {
 }
 
 /// Checks the memory that [`json_at`] would take beyond the text. The limits of a state count only
-/// that, and a hundredth of the memory may be text.
+/// text, and tiny objects take a hundred times as much when they are parsed.
 pub(super) fn check_parsed_size(tree: &Tree<StoreEntry>, pointer: &str) -> Result<(), UniverseError> {
     let (key, below) = (json_key(pointer), json_key(&format!("{pointer}/")));
     let (object, member) = (parsed_size(b"{"), parsed_size(b","));

@@ -54,6 +54,17 @@ impl ProxyRecords {
         if self.source.is_some() { self.proxy.route(id) } else { stored() }
     }
 
+    /// Checks that a route is shown as it is stored. An edit of its stand-in would lose the rest.
+    pub(super) fn check_editable(&self, id: &str) -> Result<(), MethodError> {
+        let stored = self.record(ROUTES, id).filter(|_| self.source.is_none());
+        if stored.is_none_or(|it| serde_json::from_slice(it.as_bytes()).ok() == self.route(id)) {
+            return Ok(());
+        }
+        let text =
+            format!("The stored route \"{id}\" cannot be used or edited: delete it, or replace it by PUT");
+        Err(MethodError::of(ErrorCode::Conflict, text))
+    }
+
     fn record(&self, prefix: &str, id: &str) -> Option<Value> {
         self.store.view().value(format!("{prefix}{id}").as_bytes()).cloned()
     }

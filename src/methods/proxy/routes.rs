@@ -38,6 +38,9 @@ async fn get(
 
 async fn set(ctx: Context, deps: ProxyDeps, params: ProxySetRouteParams) -> Result<RouteRecord, MethodError> {
     let ProxySetRouteParams { id, route, create, expected } = params;
+    if expected.is_some() {
+        deps.records.check_editable(&id)?;
+    }
     let (after, name) = (json!(route), id.clone());
     let entry = AuditEntry::done("proxy.route.set", format!("route:{id}"));
     let about = move |config: &::proxy::ProxyConfig| json!(config.routes.get(&name));

@@ -89,7 +89,9 @@ impl ProxyConfig {
         }
         for (id, route) in &self.routes {
             let mut found = route.problems();
-            let unknown = route.backend_pool.iter().filter(|id| !self.backends.contains_key(*id));
+            // The backends of a stored route that cannot be read may be unreadable too.
+            let needed = route.backend_pool.iter().filter(|_| !route.denies_all());
+            let unknown = needed.filter(|id| !self.backends.contains_key(*id));
             found.extend(unknown.map(|id| ("backend_pool", format!("there is no backend \"{id}\""))));
             add("routes", id, found);
         }

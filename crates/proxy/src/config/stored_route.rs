@@ -9,7 +9,14 @@ use super::Route;
 /// The members that say which requests a route gets, and the one that no route may lack.
 const MATCHING: [&str; 6] = ["host_match", "path_match", "methods", "headers", "priority", "backend_pool"];
 
+const ALL_ADDRESSES: [&str; 2] = ["0.0.0.0/0", "::/0"];
+
 impl Route {
+    /// Whether no request gets as far as its backends.
+    pub(super) fn denies_all(&self) -> bool {
+        self.deny == ALL_ADDRESSES
+    }
+
     /// Parses a stored route. If it has unknown settings or a header that no request can have, the
     /// result matches its requests and denies them all.
     ///
@@ -29,7 +36,7 @@ impl Route {
             return Err(serde::de::Error::missing_field("backend_pool"));
         }
         route.headers.retain(|_, value| is_valid(value));
-        tracing::error!(route = id, error, "a stored route denies all requests until it is set again");
-        Ok(Self { deny: vec!["0.0.0.0/0".into(), "::/0".into()], ..route })
+        tracing::error!(route = id, error, "a stored route denies all requests until it is replaced");
+        Ok(Self { deny: ALL_ADDRESSES.map(str::to_owned).into(), ..route })
     }
 }

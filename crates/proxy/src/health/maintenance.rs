@@ -1,5 +1,6 @@
 //! Lets time pass for all backends: states that end, outliers, idle connections, old statistics.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -41,11 +42,14 @@ pub(crate) async fn maintain_health(shared: Arc<ProxyShared>) {
 }
 
 fn eject_outliers(table: &RoutingTable) {
+    // An ejection applies to all routes of a backend.
+    let sticky = table.routes.iter().filter(|it| it.hash_by.is_some() || it.sticky_cookie.is_some());
+    let with_affinity: HashSet<&str> =
+        sticky.flat_map(|route| route.pool.members()).map(|member| &*member.endpoint.id).collect();
     for route in &table.routes {
         let members: Vec<&Arc<BackendEndpoint>> =
             route.pool.members().iter().map(|member| &member.endpoint).collect();
         let ready = |endpoint: &&&Arc<BackendEndpoint>| endpoint.availability() == Availability::Ready;
-        let has_affinity = route.hash_by.is_some() || route.sticky_cookie.is_some();
         let mut healthy = members.iter().filter(ready).count();
         for (index, endpoint) in members.iter().enumerate() {
             // At most half of a pool is ejected.
@@ -54,7 +58,7 @@ fn eject_outliers(table: &RoutingTable) {
             }
             let others = members.iter().enumerate().filter(|(other, _)| *other != index);
             let others: Vec<Sample> = others.map(|(_, endpoint)| sample(endpoint)).collect();
-            if let Some(reason) = outlier(sample(endpoint), &others, has_affinity) {
+            if let Some(reason) = outlier(sample(endpoint), &others, with_affinity.contains(&*endpoint.id)) {
                 tracing::warn!(backend = &*endpoint.id, reason, "a backend is ejected");
                 endpoint.apply(HealthEvent::Ejected);
                 endpoint.latency.forget();

@@ -20,8 +20,8 @@ pub struct StateSizes {
     pub key_bytes: u64,
     /// The number of JSON values, files and KV keys.
     pub entries: u64,
-    /// Bytes of the full paths of all JSON values and files: each is stored with its own. Those
-    /// that an earlier version has written are missing.
+    /// Bytes of the full paths of all JSON values and files, which are the keys of their entries.
+    /// Entries that an earlier version has written are not counted.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub path_bytes: u64,
 }

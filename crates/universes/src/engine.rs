@@ -45,7 +45,7 @@ pub(super) struct PendingChanges {
     /// delta.
     pub(super) bases: HashMap<UniverseId, Tree<StoreEntry>>,
     pub(super) commits: Vec<NewCommit>,
-    /// Where each of them is: a merge of many sources looks up millions of ids.
+    /// The index of each commit in `commits`: a merge of many sources looks up millions of ids.
     commit_places: HashMap<ContentId, usize>,
     pub(super) tags: BTreeMap<String, Option<ContentId>>,
     /// An upper bound of the bytes that merges and restores have taken from other states.

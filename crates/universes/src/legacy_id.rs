@@ -8,8 +8,8 @@ use super::path::FILE;
 use store::StoreEntry;
 use trie::{ContentId, Tree};
 
-/// The directories above the current file. The files of a directory follow each other in the tree,
-/// so all others are hashed already: a short request can make millions of them.
+/// A stack of the directories above the current file. The files of a directory are adjacent in the
+/// tree, so it is hashed and dropped after its last one: a state may have millions of directories.
 #[derive(Default)]
 struct OpenDirectories<'a> {
     /// The lines of the root.

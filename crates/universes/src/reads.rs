@@ -75,7 +75,8 @@ impl Universes {
     /// limit for untrusted callers.
     ///
     /// # Errors
-    /// Also if the value would take more than [`base::PARSED_BYTES_MAX`] beyond its text.
+    /// Those of [`Universes::state_at`], and if the parsed value would take more memory than
+    /// [`base::PARSED_BYTES_MAX`] beyond its text.
     pub fn get_with_state(
         &self,
         id: UniverseId,

@@ -16,7 +16,7 @@ use session::dispatch::{Context, MethodError, Starling};
 #[derive(Default)]
 struct Watches {
     next: u64,
-    /// What ends each, and its place in the quota of its user.
+    /// By number: the token that ends a watch, and its place in the quota of its user.
     ends: HashMap<u64, (CancellationToken, Option<BulkheadPermit>)>,
 }
 
@@ -50,12 +50,14 @@ impl WatchLimits {
         ctx: &Context,
         ended: &CancellationToken,
     ) -> Result<u64, MethodError> {
-        let place = self.take_place(&ctx.principal())?;
+        let place = self.take_place(&ctx.principal());
         ctx.starling().extensions().with(|watches: &mut Watches| {
             if watches.ends.len() >= self.per_session {
                 let error = MethodError::from(ErrorCode::RequestLimitExceeded);
                 return Err(error.with_details(&json!({ "limit": self.per_session })));
             }
+            // The limit of the session comes first: a retry does not help there.
+            let place = place?;
             watches.next = watches.next.max(self.start) + 1;
             watches.ends.insert(watches.next, (ended.clone(), place));
             Ok(watches.next)

@@ -54,10 +54,13 @@ impl ProxyRecords {
         if self.source.is_some() { self.proxy.route(id) } else { stored() }
     }
 
-    /// Checks that a route is shown as it is stored. An edit of its stand-in would lose the rest.
+    /// Refuses the edit of a route that [`Route::from_stored`] cannot use. Callers see only a part
+    /// of its settings, so an edit would lose the others.
     pub(super) fn check_editable(&self, id: &str) -> Result<(), MethodError> {
         let stored = self.record(ROUTES, id).filter(|_| self.source.is_none());
-        if stored.is_none_or(|it| serde_json::from_slice(it.as_bytes()).ok() == self.route(id)) {
+        let is_whole =
+            |record: &[u8]| serde_json::from_slice(record).ok() == Route::from_stored(id, record).ok();
+        if stored.is_none_or(|record| is_whole(record.as_bytes())) {
             return Ok(());
         }
         let text =

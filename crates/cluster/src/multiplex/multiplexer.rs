@@ -213,7 +213,7 @@ impl Multiplexer {
 
     /// Exchanges the frames that wait for an empty buffer.
     pub(super) fn poll_output(&mut self, empty: &mut Vec<u8>, waker: &Waker) -> Poll<()> {
-        // Also without frames: the last ones that were woken may no longer want to write.
+        // Also if no frames wait: the writers of the last slice may have given up.
         self.wake_writers();
         if self.output.is_empty() {
             return wait(&mut self.sender, waker);

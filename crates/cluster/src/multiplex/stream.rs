@@ -22,7 +22,7 @@ pub(crate) struct LinkStream {
 /// Which end has closed a stream.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum ClosedBy {
-    /// Or the link has ended. What has arrived can still be read.
+    /// The other end has closed it, or the link has ended. What has arrived can still be read.
     Peer,
     /// It was evicted or dropped, and nothing is left to read.
     ThisNode,

@@ -17,9 +17,9 @@ use crate::endpoint::{BackendEndpoint, Generation, Permit};
 use crate::health::Availability;
 use base::Random;
 
-/// Consistent hashing with bounded loads: a backend is passed by above 1.25 times its share of the
-/// running requests, plus so many. Without these, a client of a quiet pool would lose its backend
-/// to its own second request.
+/// Consistent hashing with bounded loads: a backend is skipped once it has this many running
+/// requests more than 1.25 times its share. Without the slack, the second request of a client
+/// would go to another backend in a quiet pool.
 const HASH_LOAD_SLACK: f64 = 100.0;
 
 /// The backends of a route.

@@ -6,9 +6,10 @@ use serde_json::{Map, Value};
 
 use super::Route;
 
-/// The members that say which requests a route gets, and the one that no route may lack.
+/// The settings that select the requests of a route, and `backend_pool`, which must not be empty.
 const MATCHING: [&str; 6] = ["host_match", "path_match", "methods", "headers", "priority", "backend_pool"];
 
+/// All IPv4 and IPv6 addresses.
 const ALL_ADDRESSES: [&str; 2] = ["0.0.0.0/0", "::/0"];
 
 impl Route {
@@ -21,7 +22,7 @@ impl Route {
     /// result matches its requests and denies them all.
     ///
     /// # Errors
-    /// If not even its requests are known.
+    /// If the settings that select its requests, or its backends, cannot be read either.
     pub fn from_stored(id: &str, record: &[u8]) -> serde_json::Result<Self> {
         let is_valid = |value: &String| HeaderValue::from_str(value).is_ok();
         let error = match serde_json::from_slice::<Self>(record) {

@@ -55,9 +55,9 @@ pub(crate) async fn follow_name(endpoint: Arc<BackendEndpoint>, resolver: Arc<Re
 /// Resolves names by these servers, or by those of the system.
 pub(crate) fn resolver(servers: &[String]) -> Result<Resolver, ProxyStartError> {
     if servers.is_empty() {
-        // As in the C library. Addresses and the names of /etc/hosts need no server at all.
+        // Falls back to localhost, as libc does. IP addresses and /etc/hosts need no name server.
         return Resolver::builder_tokio().and_then(ResolverBuilder::build).or_else(|error| {
-            tracing::warn!(%error, "the DNS settings of the system cannot be used: 127.0.0.1 is asked");
+            tracing::warn!(%error, "the DNS settings of the system cannot be used: the name server is 127.0.0.1");
             resolver(&["127.0.0.1:53".to_owned()])
         });
     }

@@ -11,10 +11,11 @@ use http::{HeaderValue, Method, Request, Response};
 use hyper::body::Incoming;
 use hyper::server::conn::http2::Builder;
 use hyper::service::service_fn;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::time::Instant;
 
 use super::ClientPeer;
+use super::stream_executor::{StreamExecutor, set_sending};
 use crate::admission::AdmittedConnection;
 use crate::body::RequestBody;
 use crate::forward::{ClientRequest, ForwardedAnswer, ResponseBody, forward, refuse};
@@ -35,7 +36,7 @@ pub(super) async fn serve(
     peer: ClientPeer,
 ) {
     let options = &worker.shared.options;
-    let mut builder = Builder::new(TokioExecutor::new());
+    let mut builder = Builder::new(StreamExecutor { send_timeout: options.idle_timeout.get() });
     builder
         .timer(TokioTimer::new())
         .max_concurrent_streams(STREAMS_MAX)
@@ -54,7 +55,7 @@ pub(super) async fn serve(
             let unanswered = Arc::clone(&streams.unanswered);
             let response: Response<ResponseBody> = answer(&worker, &peer, request, &streams).await;
             drop(unanswered);
-            stream.moved();
+            streams.moved();
             Ok::<_, h2::Error>(response.map(|body| body.counted(stream)))
         }
     });
@@ -130,14 +131,18 @@ impl OpenStream {
         Some(Self { streams: Arc::clone(streams), _place: place })
     }
 
-    pub(crate) fn moved(&self) {
-        self.streams.moved();
+    /// Notes whether its response has a frame for the client now, or waits for the backend.
+    pub(crate) fn polled(&self, has_frame: bool, ends: Option<Instant>) {
+        if has_frame {
+            self.streams.moved();
+        }
+        set_sending(has_frame, ends);
     }
 }
 
 impl Drop for OpenStream {
     fn drop(&mut self) {
-        self.moved();
+        self.streams.moved();
         self.streams.open.fetch_sub(1, Ordering::Relaxed);
     }
 }

@@ -4,6 +4,7 @@ mod http1;
 mod http2;
 mod peer;
 mod stream;
+mod stream_executor;
 mod write;
 
 pub(crate) use http2::{OpenStream, Streams};

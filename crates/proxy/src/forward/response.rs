@@ -136,16 +136,17 @@ impl Body for ResponseBody {
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, ResponseError>>> {
         let frame = match self.gzip.take() {
-            None => ready!(self.poll_source(cx)),
+            None => self.poll_source(cx),
             Some(mut gzip) => {
                 let frame = gzip.poll_frame(|| self.poll_source(cx));
                 self.gzip = Some(gzip);
-                ready!(frame)
+                frame
             }
         };
         if let Some(stream) = &self.stream {
-            stream.moved();
+            stream.polled(frame.is_ready(), self.ends());
         }
+        let frame = ready!(frame);
         if let Some(record) = &mut self.record {
             match &frame {
                 None => record.complete(),

@@ -32,7 +32,12 @@ impl Deadline {
 
     /// Starts a new limit, which passes at `latest` if that is earlier.
     pub(crate) fn set_within(&mut self, limit: Duration, latest: Option<Instant>) {
-        let at = Instant::now() + if limit.is_zero() { NEVER } else { limit };
+        self.set_from(Instant::now(), limit, latest);
+    }
+
+    /// The same, for a limit that has begun at `since`.
+    pub(crate) fn set_from(&mut self, since: Instant, limit: Duration, latest: Option<Instant>) {
+        let at = since + if limit.is_zero() { NEVER } else { limit };
         self.at = latest.map_or(at, |latest| latest.min(at));
         if self.at < self.timer.deadline() {
             self.timer.as_mut().reset(self.at);

@@ -306,8 +306,8 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "{{ $labels.instance }} could not make a backup, or delete an old one"
-          runbook: "The log names the cause. A backup is tried again within ten minutes, a deletion after the next backup."
+          summary: "{{ $labels.instance }} could not make an intact backup, or delete an old one"
+          runbook: "The log names the cause. A backup that was not made is tried again within ten minutes, a deletion after the next backup."
 
       - alert: HeliosUnmanagedBackupsPileUp
         expr: helios_backups_unmanaged > 20

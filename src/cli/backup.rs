@@ -1,5 +1,6 @@
 //! `helios backup`: backups of the store.
 
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -15,7 +16,7 @@ use crate::config::{ConfigSources, environment_variables};
 use crate::universes;
 use backup::{BackupOptions, BackupSource, Backups};
 use base::Clock;
-use store::tools::{self, Backup, ToolError};
+use store::tools::{self, Backup, RecoveryTarget};
 
 /// Creates, lists, verifies and restores backups of a store. The server may be running.
 ///
@@ -76,6 +77,9 @@ enum Command {
         /// recovery).
         #[arg(long, value_name = "TIME")]
         until: Option<jiff::Timestamp>,
+        /// Leaves out the commits after this revision.
+        #[arg(long, value_name = "REVISION", conflicts_with = "until")]
+        until_revision: Option<u64>,
     },
 }
 
@@ -112,6 +116,7 @@ pub(super) fn run(args: &BackupArgs) -> anyhow::Result<ExitCode> {
                 true => out!("{}", json!(made)),
                 false => out!("created: {}", made.name),
             }
+            return Ok(exit_code(made.problem));
         }
         Command::List { dir: Some(dir), .. } => list(dir, args.json)?,
         Command::List { dir: None, server } => {
@@ -148,8 +153,9 @@ pub(super) fn run(args: &BackupArgs) -> anyhow::Result<ExitCode> {
             };
             print("intact", &intact)?;
         }
-        Command::Restore { backup, data_dir, until } => {
-            let until = until.map(|until| until.as_millisecond().max(0) as u64);
+        Command::Restore { backup, data_dir, until, until_revision } => {
+            let until = until.map(|until| RecoveryTarget::Time(until.as_millisecond().max(0) as u64));
+            let until = until.or(until_revision.map(RecoveryTarget::Revision));
             let (place, name) = place_and_name(backup);
             let restored = match in_parts(place)? {
                 Some(backups) => {
@@ -163,6 +169,7 @@ pub(super) fn run(args: &BackupArgs) -> anyhow::Result<ExitCode> {
             };
             warn_of_foreign_files(data_dir);
             print("restored", &restored)?;
+            return Ok(exit_code(universes::check_backup(data_dir).err()));
         }
     }
     Ok(ExitCode::SUCCESS)
@@ -212,7 +219,7 @@ fn place_and_name(backup: &str) -> (&str, String) {
 }
 
 /// Tells that a universe is incomplete in a backup. The rest of it is usable.
-fn exit_code(problem: Option<ToolError>) -> ExitCode {
+fn exit_code(problem: Option<impl Display>) -> ExitCode {
     problem.inspect(|problem| err!("{problem}")).map_or(ExitCode::SUCCESS, |_| ExitCode::FAILURE)
 }
 

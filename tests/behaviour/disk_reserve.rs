@@ -9,9 +9,13 @@ use crate::cluster_nodes::{Cluster, ask, wait_for};
 
 /// One server, as member 0, on a disk with a reserve. `None` if this user may not mount one.
 fn alone(program: &'static str, free_mib: u64) -> Option<Cluster> {
+    alone_with(program, free_mib, "")
+}
+
+fn alone_with(program: &'static str, free_mib: u64, config: &str) -> Option<Cluster> {
     let mut alone = Cluster::planned(program, "");
     let backups = alone.members[0].directory.join("backups").display().to_string();
-    alone.configure(&format!("backup.to = {backups:?}"));
+    alone.configure(&format!("backup.to = {backups:?}\n{config}"));
     use_disk(&mut alone.members[0], free_mib.max(128), free_mib).then_some(())?;
     alone.launch(0, &[]);
     Some(alone)
@@ -82,14 +86,22 @@ fn a_snapshot_that_did_not_fit_is_made_once_it_does() {
 
 #[test]
 fn backups_on_the_same_disk_leave_the_reserve() {
-    let Some(server) = alone("serve", 64) else { return };
+    alone("serve", 64).inspect(back_up_until_refused);
+}
+
+#[test]
+fn encrypted_backups_on_the_same_disk_leave_the_reserve() {
+    alone_with("serve", 80, "backup.key = \"a long secret of mine\"").inspect(back_up_until_refused);
+}
+
+fn back_up_until_refused(server: &Cluster) {
     let token = server.login(0);
-    (0..10).for_each(|number| set_large(&server, &format!("key{number}")).unwrap());
+    (0..10).for_each(|number| set_large(server, &format!("key{number}")).unwrap());
     let backup = || server.http(0, "POST /api/v1/rpc/backups:create", &token, &json!({})).unwrap();
     assert_eq!(backup().0, 200);
     let (_, refusal) = (0..8).map(|_| backup()).find(|(status, _)| *status != 200).unwrap();
     assert!(refusal.to_string().contains("reserve of the store"), "{refusal}");
-    set_large(&server, "after").unwrap();
+    set_large(server, "after").unwrap();
 }
 
 #[test]

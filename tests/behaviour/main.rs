@@ -25,6 +25,7 @@ mod atlas_port;
 mod atlas_publish;
 mod audit;
 mod backups;
+mod backups_damaged;
 mod bombs;
 mod callbacks;
 mod cli;

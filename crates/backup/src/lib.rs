@@ -12,11 +12,13 @@ mod options;
 mod parts;
 mod schedule;
 mod seal;
+mod source;
 
 pub use error::BackupError;
 pub use name::made_at;
 pub use options::{BackupOptions, S3Options};
 pub use schedule::{is_failing, last_backup, run_schedule};
+pub use source::BackupSource;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -24,43 +26,10 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use self::name::{has_history, new_name, time_of};
+use self::name::{DAMAGED, new_name, time_of};
 use self::parts::PartStore;
 use base::Clock;
-use store::Store;
-use store::tools::{self, Backup, BackupStaging, ToolError};
-
-/// What is backed up.
-#[derive(Clone, Debug)]
-pub enum BackupSource {
-    /// The store in a data directory. A server may be using it.
-    Files(PathBuf),
-    /// A store that this process uses.
-    Store(Store),
-}
-
-impl BackupSource {
-    /// Checks that so many more `bytes` of backups would not make a running store refuse writes.
-    fn check_reserve(&self, directory: &Path, bytes: fn(&Store) -> usize) -> Result<(), ToolError> {
-        match self {
-            Self::Files(_) => Ok(()),
-            Self::Store(store) => tools::check_reserve(store, directory, bytes(store) as u64),
-        }
-    }
-
-    /// Whether the backup of this name is of this source's history. [`Backups::keep_newest`] leaves
-    /// the others alone.
-    pub fn manages(&self, name: &str) -> bool {
-        has_history(name, self.history())
-    }
-
-    fn history(&self) -> Option<u64> {
-        match self {
-            Self::Files(_) => None,
-            Self::Store(store) => Some(store.history()),
-        }
-    }
-}
+use store::tools::{self, Backup, BackupStaging, RecoveryTarget, ToolError};
 
 /// The place where backups are.
 #[derive(Debug)]
@@ -75,7 +44,7 @@ enum Place {
 /// A backup that was made.
 #[derive(Debug)]
 pub struct NewBackup {
-    /// Its name.
+    /// Its name. That ends in `-damaged` if there is a `problem`.
     pub name: String,
     /// A universe that is incomplete in the backup, as it already was in the store. The rest is
     /// usable.
@@ -88,6 +57,12 @@ const LEFT_OVER: Duration = Duration::from_secs(24 * 3_600);
 /// The time that names backups and measures their age. On a cluster, that of the system may differ.
 fn time_by(clock: &Clock) -> Timestamp {
     Timestamp::from_millisecond(clock.now_ms() as i64).unwrap_or_default()
+}
+
+/// The size of the files in a directory.
+fn bytes_in(directory: &Path) -> u64 {
+    let files = fs::read_dir(directory).into_iter().flatten();
+    files.filter_map(|file| Some(file.ok()?.metadata().ok()?.len())).sum()
 }
 
 impl Backups {
@@ -130,39 +105,33 @@ impl Backups {
         clock: &Clock,
     ) -> Result<NewBackup, BackupError> {
         let name = new_name(time_by(clock), source.history(), &self.list()?);
-        let make = |to: &Path| -> Result<Option<ToolError>, BackupError> {
-            // An interrupted attempt may have left something.
-            let _ = fs::remove_dir_all(to);
-            match source {
-                BackupSource::Files(directory) => tools::create_backup(directory, to, clock)?,
-                BackupSource::Store(store) => tools::create_backup_of(store, to)?,
-            };
-            Ok(universes::check_backup(to).err())
-        };
-        let made = match &self.0 {
+        match &self.0 {
             Place::Directory(directory) => {
-                tools::make_data_dir(directory).map_err(BackupError::file(directory))?;
-                let (new, done) = (directory.join(format!(".{name}")), directory.join(&name));
-                source.check_reserve(directory, |store| store.view().bytes())?;
-                let made = make(&new).and_then(|problem| {
+                let new = directory.join(format!(".{name}"));
+                source.prepare_place(directory, None)?;
+                let made = source.copy(&new, name, clock).and_then(|made| {
                     // With the log and the universes, it can be much larger than the data.
-                    source.check_reserve(directory, |_| 0)?;
+                    source.prepare_place(directory, Some(0))?;
+                    let done = directory.join(&made.name);
                     // Flushed before older backups are deleted in its favour.
                     let flush = |()| fs::File::open(directory)?.sync_all();
-                    fs::rename(&new, &done)
-                        .and_then(flush)
-                        .map(|()| problem)
-                        .map_err(BackupError::file(&done))
+                    fs::rename(&new, &done).and_then(flush).map(|()| made).map_err(BackupError::file(&done))
                 });
                 made.inspect_err(|_| drop(fs::remove_dir_all(&new)))
             }
             Place::Parts(parts) => {
-                let made = make(staging).and_then(|problem| parts.upload(staging, &name).map(|()| problem));
+                let prepare =
+                    |bytes| parts.directory().map_or(Ok(()), |place| source.prepare_place(place, bytes));
+                prepare(None)?;
+                let made = source.copy(staging, name, clock).and_then(|made| {
+                    prepare(Some(bytes_in(staging)))?;
+                    parts.upload(staging, &made.name).inspect_err(|_| drop(parts.delete(&made.name)))?;
+                    Ok(made)
+                });
                 let _ = fs::remove_dir_all(staging);
-                made.inspect_err(|_| drop(parts.delete(&name)))
+                made
             }
-        };
-        made.map(|problem| NewBackup { name, problem })
+        }
     }
 
     /// Returns the names of all complete backups that [`Backups::create`] has made, the oldest
@@ -203,7 +172,7 @@ impl Backups {
         name: &str,
         staging: &Path,
         to: &Path,
-        until: Option<u64>,
+        until: Option<RecoveryTarget>,
     ) -> Result<Backup, BackupError> {
         self.with_files(name, staging, |files| Ok(tools::restore_backup_until(files, to, until)?))
     }
@@ -227,7 +196,8 @@ impl Backups {
 
     /// Deletes all but the newest backups of a store, and what interrupted attempts have left.
     /// Those from the future were made when the clock was wrong, and count as the oldest. Those of
-    /// another [`Store::history`] stay. Returns how many backups were deleted.
+    /// another [`store::Store::history`] stay, and so does the newest one that is not damaged.
+    /// Returns how many backups were deleted.
     ///
     /// # Errors
     /// If one cannot be deleted. The others are still deleted.
@@ -242,7 +212,9 @@ impl Backups {
             );
         }
         names.sort_by_key(|name| time_of(name).is_some_and(|at| at <= now));
+        let intact = names.iter().rfind(|name| !name.ends_with(DAMAGED)).cloned();
         names.truncate(names.len().saturating_sub(keep.max(1)));
+        names.retain(|name| Some(name) != intact.as_ref());
         self.delete_all(&names).and(self.delete_leftovers(now)).map(|()| names.len())
     }
 

@@ -3,6 +3,7 @@
 //! The time orders them. The random part keeps two processes from writing to the same backup. The
 //! history of the store tells a server its own backups from those of another one, or from before
 //! its data was lost or restored. Older versions and `helios backup create` name no history.
+//! `-damaged` follows if a universe is incomplete in the backup.
 
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use jiff::Timestamp;
 
 const PREFIX: &str = "backup-";
 const TIME: &str = "%Y%m%dT%H%M%SZ";
+pub(crate) const DAMAGED: &str = "-damaged";
 
 /// When a backup of this name was made, in milliseconds since the Unix epoch; `None` if it is not
 /// the name of one.
@@ -32,7 +34,7 @@ pub(crate) fn new_name(now: Timestamp, history: Option<u64>, others: &[String]) 
 
 /// When a backup of this name was made. Other names do not come from [`new_name`].
 pub(crate) fn time_of(name: &str) -> Option<Timestamp> {
-    let mut parts = name.strip_prefix(PREFIX)?.splitn(3, '-');
+    let mut parts = without_mark(name).strip_prefix(PREFIX)?.splitn(3, '-');
     let time = jiff::civil::DateTime::strptime(TIME, parts.next()?).ok()?;
     let is_tag = |part: &str| part.len() == 8 && part.bytes().all(|byte| byte.is_ascii_hexdigit());
     parts.all(is_tag).then_some(time.to_zoned(jiff::tz::TimeZone::UTC).ok()?.timestamp())
@@ -40,7 +42,11 @@ pub(crate) fn time_of(name: &str) -> Option<Timestamp> {
 
 /// Whether the name of a backup has this history. `None` matches names without one.
 pub(crate) fn has_history(name: &str, history: Option<u64>) -> bool {
-    name.split('-').nth(3) == history.map(tag).as_deref()
+    without_mark(name).split('-').nth(3) == history.map(tag).as_deref()
+}
+
+fn without_mark(name: &str) -> &str {
+    name.strip_suffix(DAMAGED).unwrap_or(name)
 }
 
 fn tag(id: u64) -> String {

@@ -40,6 +40,14 @@ impl PartStore {
         Ok(Some(Self { place, key }))
     }
 
+    /// Where the parts are, unless in a bucket.
+    pub(super) fn directory(&self) -> Option<&Path> {
+        match &self.place {
+            PartPlace::Directory(directory) => Some(directory),
+            PartPlace::Bucket(_) => None,
+        }
+    }
+
     /// Writes the files of a directory.
     pub(super) fn upload(&self, from: &Path, name: &str) -> Result<(), BackupError> {
         let entries = fs::read_dir(from).and_then(Iterator::collect);

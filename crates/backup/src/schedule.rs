@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use prometheus::{IntCounter, IntGauge, Registry};
 use tokio::sync::oneshot;
 
-use super::{BackupError, BackupOptions, BackupSource, Backups, NewBackup, time_by, time_of};
+use super::{BackupError, BackupOptions, BackupSource, Backups, DAMAGED, NewBackup, time_by, time_of};
 use base::Clock;
 use store::Store;
 use telemetry::register::{counter, gauge};
@@ -94,16 +94,17 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
             result = result => result,
             () = store.ended() => return,
         };
-        metrics.failing.set(i64::from(!matches!(result, Ok(Ok(_)))));
+        metrics.failing.set(i64::from(!matches!(result, Ok(Ok(Made { is_damaged: false, .. })))));
         wait = match result {
-            Ok(Ok(Made { at, new, prune_error, unmanaged })) => {
+            Ok(Ok(Made { at, new, prune_error, unmanaged, .. })) => {
                 metrics.unmanaged.set(unmanaged as i64);
                 metrics.last.set(at.as_second());
                 if let Some(NewBackup { name, problem }) = new {
                     metrics.made.inc();
                     tracing::info!(name, "a backup was made");
                     if let Some(problem) = problem {
-                        tracing::warn!(%problem, "a universe is incomplete in the backup");
+                        metrics.failed.inc();
+                        tracing::error!(%problem, "a universe is incomplete in the backup");
                     }
                 }
                 if let Some(error) = prune_error {
@@ -138,6 +139,7 @@ fn until_next_check(age: Duration, every: Duration, patience: Duration) -> Durat
 /// The time of the last backup, and the backup itself if it is new.
 struct Made {
     at: Timestamp,
+    is_damaged: bool,
     new: Option<NewBackup>,
     /// Why older ones were not deleted.
     prune_error: Option<BackupError>,
@@ -155,11 +157,15 @@ fn back_up_if_due(
     let now = time_by(clock);
     let (own, others): (Vec<_>, Vec<_>) = backups.list()?.into_iter().partition(|name| source.manages(name));
     // Those from the future were made when the clock was wrong.
-    let last = own.iter().filter_map(|name| time_of(name)).filter(|at| *at <= now).max();
-    if let Some(at) = last
+    let last = own
+        .iter()
+        .filter_map(|name| Some((time_of(name)?, name.ends_with(DAMAGED))))
+        .filter(|(at, _)| *at <= now)
+        .max();
+    if let Some((at, is_damaged)) = last
         && Duration::try_from(now.duration_since(at)).unwrap_or_default() < every
     {
-        return Ok(Made { at, new: None, prune_error: None, unmanaged: others.len() });
+        return Ok(Made { at, is_damaged, new: None, prune_error: None, unmanaged: others.len() });
     }
     // Incomplete backups may hold the disk space that this one needs.
     if let Err(error) = backups.delete_leftovers(now) {
@@ -169,7 +175,7 @@ fn back_up_if_due(
     let at = time_of(&new.name).unwrap_or(now);
     // Others may have been made by hand meanwhile.
     let prune_error = backups.keep_newest(source, options.keep, at.max(time_by(clock))).err();
-    Ok(Made { at, new: Some(new), prune_error, unmanaged: others.len() })
+    Ok(Made { at, is_damaged: new.problem.is_some(), new: Some(new), prune_error, unmanaged: others.len() })
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! Names, retention and failures of backups in a directory.
 
+use store::Store;
+
 use super::*;
 
 #[test]

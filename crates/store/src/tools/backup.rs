@@ -22,7 +22,7 @@ use super::super::{Store, archive, log, snapshot};
 use super::files::{claim_empty, clear, copy, copy_opened, files_of, hash, length, open};
 use super::node::{await_commit, copy_node};
 use super::objects::{copy_objects, hold};
-use super::{ToolError, check, name, recover, state};
+use super::{RecoveryTarget, ToolError, check, name, recover, state};
 use base::Clock;
 
 /// The list of a backup.
@@ -173,13 +173,17 @@ pub fn restore_backup(from: &Path, to: &Path) -> Result<Backup, ToolError> {
     restore_backup_until(from, to, None)
 }
 
-/// Restores a backup without what was written after a time, in milliseconds since the Unix epoch
-/// (point-in-time recovery). Returns what the restored store has, and the files of the backup.
+/// Restores a backup without what was written after a moment (point-in-time recovery). Returns
+/// what the restored store has, and the files of the backup.
 ///
 /// # Errors
-/// If the backup is damaged, its log begins later, or a file cannot be read or written. Then the
-/// incomplete copy is deleted.
-pub fn restore_backup_until(from: &Path, to: &Path, until: Option<u64>) -> Result<Backup, ToolError> {
+/// If the backup is damaged, its log begins later or passes the time twice, or a file cannot be
+/// read or written. Then the incomplete copy is deleted.
+pub fn restore_backup_until(
+    from: &Path,
+    to: &Path,
+    until: Option<RecoveryTarget>,
+) -> Result<Backup, ToolError> {
     let backup = verify_backup(from)?;
     let earlier = until.map(|until| state::at(from, &read_manifest(from)?, until)).transpose()?;
     fill(to, || {

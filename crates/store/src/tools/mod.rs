@@ -26,6 +26,7 @@ pub use listing::{ListedBackup, list_backups};
 pub use repair::{Repair, repair};
 pub use staging::BackupStaging;
 pub(crate) use staging::remove_abandoned_staging;
+pub use state::RecoveryTarget;
 
 use super::disk::RealDisk;
 use super::error::OpenError;

@@ -23,34 +23,69 @@ pub(super) fn write(view: &View, to: &Path) -> Result<(), ToolError> {
     manifest.write(&RealDisk, to).map_err(ToolError::io(to, "written to"))
 }
 
-/// Rebuilds the state that a store had at a time, in milliseconds since the Unix epoch, from its
-/// snapshot and the log after it.
-pub(super) fn at(directory: &Path, manifest: &StoreManifest, until: u64) -> Result<StoreState, ToolError> {
-    let time = |ms: u64| i64::try_from(ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
-    let mut state = StoreState::default();
-    if let Some(revision) = manifest.snapshots.first() {
-        let path = snapshot::path(directory, *revision);
-        state = recovery::load(&RealDisk, &path).map_err(ToolError::io(&path, "read"))?;
-        if state.at > until {
-            let from = time(state.at).unwrap_or_default();
-            let text = format!("its log begins at {from}, which is later: restore an earlier backup");
-            return Err(ToolError::invalid(directory, text));
+/// The last moment that a restore includes (point-in-time recovery).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RecoveryTarget {
+    /// A time, in milliseconds since the Unix epoch.
+    Time(u64),
+    /// The revision of a commit.
+    Revision(u64),
+}
+
+impl RecoveryTarget {
+    fn includes(self, revision: u64, at: u64) -> bool {
+        match self {
+            Self::Time(last) => at <= last,
+            Self::Revision(last) => revision <= last,
         }
     }
+}
+
+/// Rebuilds the state that a store had at a moment, from its snapshot and the log after it.
+pub(super) fn at(
+    directory: &Path,
+    manifest: &StoreManifest,
+    until: RecoveryTarget,
+) -> Result<StoreState, ToolError> {
+    let mut state = first_state(directory, manifest, until)?;
+    // The last commit before the target that follows one after it.
+    let (mut over, mut again) = (false, None);
     for first in &manifest.segments {
         let path = log::segment_path(directory, *first);
         let file = File::open(&path).map_err(ToolError::io(&path, "opened"))?;
-        let mut over = false;
-        let scan = log::scan(file, |commit| {
-            over |= commit.at > until;
-            if !over && commit.revision > state.revision {
-                state.apply(&commit);
-            }
+        let scan = log::scan(file, |commit| match until.includes(commit.revision, commit.at) {
+            _ if commit.revision <= state.revision => {}
+            true if over => again = Some(commit.revision),
+            true => state.apply(&commit),
+            false => over = true,
         });
         scan.map_err(ToolError::io(&path, "read"))?;
-        if over {
-            break;
-        }
     }
-    Ok(state)
+    let last = state.revision;
+    let text = match (again, until) {
+        (Some(again), _) => format!(
+            "the clock was set back, so it has passed that time first after revision {last}, and last after revision {again}: choose with --until-revision"
+        ),
+        (None, RecoveryTarget::Revision(wanted)) if wanted > last => format!("it ends at revision {last}"),
+        (None, _) => return Ok(state),
+    };
+    Err(ToolError::invalid(directory, text))
+}
+
+/// The state before the log, unless that is past the target already.
+fn first_state(
+    directory: &Path,
+    manifest: &StoreManifest,
+    until: RecoveryTarget,
+) -> Result<StoreState, ToolError> {
+    let Some(revision) = manifest.snapshots.first() else { return Ok(StoreState::default()) };
+    let path = snapshot::path(directory, *revision);
+    let state = recovery::load(&RealDisk, &path).map_err(ToolError::io(&path, "read"))?;
+    if until.includes(state.revision, state.at) {
+        return Ok(state);
+    }
+    let from = jiff::Timestamp::from_millisecond(state.at as i64).unwrap_or_default();
+    let text =
+        format!("its log begins at {from} (revision {revision}), which is later: restore an earlier backup");
+    Err(ToolError::invalid(directory, text))
 }

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use crate::accounts::refused;
 use crate::atlas_doors::send;
 use crate::plugins::house;
+use crate::rest::with;
 use crate::universe_keys::fork;
 
 async fn guard(peer: &mut Client, settings: Value) {
@@ -55,5 +56,26 @@ async fn the_rules_for_times_to_live_hold_for_each_command_that_sets_one() {
     let permanent = ["SETNX n 1", "GETSET k 1", "MSET k 1", "MSETNX n 1", "PERSIST k", "GETEX k PERSIST"];
     for command in permanent.into_iter().chain(["EXPIRE k 61", "EXPIRE k 61 XX", "GETEX k EX 61"]) {
         assert!(answer(command).await.starts_with("-NOPERM"), "{command}");
+    }
+}
+
+#[tokio::test]
+async fn a_flush_does_not_get_past_the_rules_for_names() {
+    let server = house();
+    for (rules, answer) in [(json!({}), "+OK"), (json!({ "denied_prefixes": ["kept:"] }), "-NOPERM")] {
+        guard(&mut server.peer().await, rules).await;
+        assert!(send(&server, b"FLUSHALL\r\nQUIT\r\n").await.starts_with(answer), "{answer}");
+    }
+}
+
+#[tokio::test]
+async fn the_http_requests_of_a_caller_count_as_one_session() {
+    let server = house();
+    let settings = json!({ "max_commands": 2, "window_ms": 600_000 });
+    let set = json!({ "name": "traffic_guard", "enabled": true, "settings": settings });
+    server.peer().await.request("plugins:set", &set).await.unwrap();
+    for status in [200, 200, 403] {
+        let answer = with(&server, "").post("/api/v1/rpc/kv:set", json!({ "key": "a", "value": 1 })).await;
+        assert_eq!(answer.0, status, "{answer:?}");
     }
 }

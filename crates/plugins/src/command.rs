@@ -17,7 +17,7 @@ pub struct StoreCommand {
     pub writes: bool,
     /// The keys that it names. Those of the methods `kv:*` begin with "kv:".
     pub keys: Vec<CommandKey>,
-    /// The connection or session that has sent it.
+    /// The connection or session that has sent it. Over HTTP, its user or else its address.
     pub session: String,
     /// The user who has sent it, if it is known.
     pub user: Option<String>,
@@ -67,7 +67,16 @@ impl CommandKey {
     }
 }
 
+/// About what a key takes as JSON in memory, beside its name and its value.
+const KEY_BYTES: usize = 768;
+
 impl StoreCommand {
+    /// About how many bytes it takes as JSON in memory.
+    pub(crate) fn size(&self, values: bool) -> usize {
+        let value = |it: &CommandKey| it.value.as_ref().filter(|_| values).map_or(0, Value::len);
+        self.keys.iter().map(|it| KEY_BYTES + it.key.len() + value(it)).sum()
+    }
+
     /// Whether it only concerns the server's own keys, which plugins do not see.
     pub(crate) fn is_internal(&self) -> bool {
         !self.keys.is_empty() && self.keys.iter().all(|it| is_reserved(&it.key))

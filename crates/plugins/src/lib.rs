@@ -14,6 +14,7 @@ mod breaker;
 mod builtin;
 mod command;
 mod folder;
+mod lanes;
 mod manifest;
 mod metrics;
 mod missing;

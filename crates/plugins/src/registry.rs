@@ -142,8 +142,9 @@ impl Plugins {
             return;
         }
         for slot in self.slots().iter().filter(|slot| slot.gets(COMMAND_EXECUTED)) {
-            let data = executed(command, ok, slot.manifest().may(Permission::Values));
-            slot.notify(PluginEvent::now(COMMAND_EXECUTED, "atlas", data));
+            let values = slot.manifest().may(Permission::Values);
+            let event = || PluginEvent::now(COMMAND_EXECUTED, "atlas", executed(command, ok, values));
+            slot.notify(command.size(values), event);
         }
     }
 
@@ -157,7 +158,7 @@ impl Plugins {
         for slot in self.slots().iter().filter(|slot| slot.gets(kind)) {
             let sees = needs.is_none_or(|needed| slot.manifest().may(needed));
             let data = if sees { data.clone() } else { json!({ "id": data["id"] }) };
-            slot.notify(PluginEvent::now(kind, source, data));
+            slot.notify(0, || PluginEvent::now(kind, source, data));
         }
     }
 

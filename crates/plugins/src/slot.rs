@@ -7,24 +7,28 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use serde_json::Value as Json;
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use crate::breaker::Breaker;
 use crate::command::StoreCommand;
+use crate::lanes::{CallLane, CallLanes};
 use crate::manifest::{Manifest, Permission};
 use crate::metrics::PluginMetrics;
 use crate::plugin::{Plugin, PluginError, PluginEvent, Verdict};
 use crate::status::{PluginState, PluginStats, PluginStatus};
 
-/// Calls of a plugin that run at the same time, each on a thread of its own.
-const CALLS_MAX: usize = 4;
-
-/// How many of them may examine hypotheses or write reports. One more is for events, and the rest
-/// for decisions.
+/// How many threads of a plugin may examine hypotheses or write reports. One more is for events,
+/// and the rest for decisions.
 const REQUESTS_MAX: usize = 2;
 
 /// Events that may wait for a plugin. Further ones are dropped and counted.
 const EVENTS_MAX: usize = 1_024;
+
+/// The same for the bytes of the commands in them. A larger one may wait alone.
+const EVENT_BYTES_MAX: usize = 64 << 20;
+
+/// An event, and its share of [`EVENT_BYTES_MAX`].
+type QueuedEvent = (PluginEvent, OwnedSemaphorePermit);
 
 /// Where a plugin comes from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -39,12 +43,10 @@ pub(crate) enum PluginOrigin {
 pub(crate) struct PluginSlot {
     pub(crate) plugin: Arc<dyn Plugin>,
     pub(crate) origin: PluginOrigin,
-    /// Decisions have a circuit breaker of their own: a report that fails must not suspend them.
-    decision_breaker: Breaker,
-    breaker: Breaker,
+    lanes: CallLanes,
     state: Mutex<SlotState>,
-    threads: Arc<Semaphore>,
     requests: Arc<Semaphore>,
+    event_bytes: Arc<Semaphore>,
     counts: Counts,
     metrics: Arc<PluginMetrics>,
 }
@@ -56,7 +58,7 @@ struct SlotState {
     /// Why it does not work although it should.
     problem: Option<String>,
     last_error: Option<String>,
-    events: Option<mpsc::Sender<PluginEvent>>,
+    events: Option<mpsc::Sender<QueuedEvent>>,
 }
 
 #[derive(Debug, Default)]
@@ -77,10 +79,9 @@ impl PluginSlot {
         Arc::new(Self {
             plugin,
             origin,
-            decision_breaker: Breaker::default(),
-            breaker: Breaker::default(),
+            lanes: CallLanes::default(),
             state: Mutex::default(),
-            threads: Arc::new(Semaphore::new(CALLS_MAX)),
+            event_bytes: Arc::new(Semaphore::new(EVENT_BYTES_MAX)),
             requests: Arc::new(Semaphore::new(REQUESTS_MAX)),
             counts: Counts::default(),
             metrics: Arc::clone(metrics),
@@ -126,8 +127,7 @@ impl PluginSlot {
         let configured = if enabled { self.plugin.configure(&settings) } else { Ok(()) };
         let mut state = self.state.lock();
         if state.enabled != enabled || state.settings != settings {
-            self.decision_breaker.reset();
-            self.breaker.reset();
+            self.lanes.breakers().for_each(Breaker::reset);
         }
         let problem = granted.and(configured).err().filter(|_| enabled);
         let listens = enabled && problem.is_none() && self.manifest().may(Permission::Events);
@@ -146,13 +146,14 @@ impl PluginSlot {
     /// Asks for the decision about a command.
     pub(crate) async fn decide(self: &Arc<Self>, command: StoreCommand) -> Result<Verdict, PluginError> {
         let within_ms = self.manifest().decision_timeout_ms;
-        self.call(&self.decision_breaker, within_ms, move |plugin| plugin.before_command(&command)).await
+        let lane = &self.lanes.of(command.size(self.manifest().may(Permission::Values))).decisions;
+        self.call(lane, within_ms, move |plugin| plugin.before_command(&command)).await
     }
 
     /// Makes a call, within its time and with a panic as a failure.
     async fn call<T: Send + 'static>(
         self: &Arc<Self>,
-        breaker: &Breaker,
+        CallLane { breaker, threads }: &CallLane,
         within_ms: u64,
         run: impl FnOnce(&dyn Plugin) -> Result<T, PluginError> + Send + 'static,
     ) -> Result<T, PluginError> {
@@ -171,7 +172,7 @@ impl PluginSlot {
         let ended = if self.plugin.is_quick() {
             guarded()
         } else {
-            let threads = Arc::clone(&self.threads);
+            let threads = Arc::clone(threads);
             let working = async move {
                 let closed = |_| PluginError::Failed("the server stops".to_owned());
                 let permit = threads.acquire_owned().await.map_err(closed)?;
@@ -204,7 +205,7 @@ impl PluginSlot {
             let _turn = turn;
             run(plugin)
         };
-        self.call(&self.breaker, within_ms, run).await
+        self.call(&self.lanes.of(0).others, within_ms, run).await
     }
 
     fn record(&self, began: Instant, error: Option<&PluginError>) {
@@ -227,22 +228,33 @@ impl PluginSlot {
         self.metrics.calls.with_label_values(&[self.name(), "refused"]).inc();
     }
 
-    /// Queues an event for the plugin.
-    pub(crate) fn notify(&self, event: PluginEvent) {
-        let state = self.state.lock();
-        let Some(events) = &state.events else { return };
-        if events.try_send(event).is_err() {
-            self.counts.dropped.fetch_add(1, Ordering::Relaxed);
-            self.metrics.dropped.with_label_values(&[self.name()]).inc();
+    /// Queues an event with a command of so many `bytes`. It is only made if there is room for it.
+    pub(crate) fn notify(&self, bytes: usize, event: impl FnOnce() -> PluginEvent) {
+        let Some(events) = self.state.lock().events.clone() else { return };
+        let room = Arc::clone(&self.event_bytes).try_acquire_many_owned(bytes.min(EVENT_BYTES_MAX) as u32);
+        if let (Ok(room), Ok(place)) = (room, events.try_reserve()) {
+            place.send((event(), room));
+        } else {
+            self.count_dropped();
         }
     }
 
+    fn count_dropped(&self) {
+        self.counts.dropped.fetch_add(1, Ordering::Relaxed);
+        self.metrics.dropped.with_label_values(&[self.name()]).inc();
+    }
+
     /// Delivers events one after the other until the plugin is disabled.
-    async fn deliver(self: Arc<Self>, mut events: mpsc::Receiver<PluginEvent>) {
-        while let Some(event) = events.recv().await {
+    async fn deliver(self: Arc<Self>, mut events: mpsc::Receiver<QueuedEvent>) {
+        while let Some((event, room)) = events.recv().await {
             let within = self.manifest().call_timeout_ms;
-            // Failures are counted and logged.
-            drop(self.call(&self.breaker, within, move |plugin| plugin.on_event(&event)).await);
+            let lane = &self.lanes.of(room.num_permits()).others;
+            // Other failures are counted and logged.
+            if self.call(lane, within, move |plugin| plugin.on_event(&event)).await
+                == Err(PluginError::Suspended)
+            {
+                self.count_dropped();
+            }
         }
     }
 
@@ -261,9 +273,7 @@ impl PluginSlot {
             state: match (&state.problem, state.enabled) {
                 (Some(_), _) => PluginState::Failed,
                 (None, false) => PluginState::Disabled,
-                (None, true) if self.breaker.is_open() || self.decision_breaker.is_open() => {
-                    PluginState::Suspended
-                }
+                (None, true) if self.lanes.breakers().any(Breaker::is_open) => PluginState::Suspended,
                 (None, true) => PluginState::Running,
             },
             problem: state.problem.clone(),

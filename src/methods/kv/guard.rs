@@ -19,7 +19,7 @@ fn name(command: &Command) -> Option<&'static str> {
 }
 
 fn shown(ctx: &Context, name: &str, writes: bool, keys: Vec<CommandKey>) -> StoreCommand {
-    let (session, user) = (ctx.starling().id().to_string(), ctx.principal().name().map(str::to_owned));
+    let (session, user) = (ctx.client_key(), ctx.principal().name().map(str::to_owned));
     StoreCommand { name: name.to_owned(), writes, keys, session, user }
 }
 

@@ -51,11 +51,14 @@ impl What {
         }
     }
 
-    /// An entry with no more of the values than is wanted.
+    /// An entry with the first keys, and no more of their values than is wanted.
     fn entry(&self, event: &PluginEvent) -> Json {
         let mut entry = json!(event);
-        for key in entry["data"]["keys"].as_array_mut().into_iter().flatten().filter_map(Json::as_object_mut)
-        {
+        let Some(Json::Array(keys)) = entry.pointer_mut("/data/keys") else { return entry };
+        let omitted = keys.len().saturating_sub(KEYS_MAX);
+        keys.truncate(KEYS_MAX);
+        keys.shrink_to_fit();
+        for key in keys.iter_mut().filter_map(Json::as_object_mut) {
             shorten(key.get_mut("key"), KEY_BYTES_MAX);
             for member in ["value", "valueBase64"] {
                 shorten(key.get_mut(member), self.max_value_preview_bytes);
@@ -64,9 +67,15 @@ impl What {
                 }
             }
         }
+        if omitted > 0 {
+            entry["data"]["omittedKeys"] = omitted.into();
+        }
         entry
     }
 }
+
+/// The keys that are kept of a command. It may name hundreds of thousands.
+const KEYS_MAX: usize = 32;
 
 /// The bytes that are kept of a key. Plugins also see those that are too long for the store.
 const KEY_BYTES_MAX: usize = 4_096;
@@ -152,5 +161,14 @@ mod tests {
             audit.recorded().iter().map(|entry| entry["data"]["keys"][0]["value"].clone()).collect();
         assert_eq!(values, ["2", "3"]);
         assert!(audit.configure(&json!({ "max_entries": 0 })).is_err());
+    }
+
+    #[test]
+    fn of_many_keys_it_keeps_the_first_and_the_number_of_the_others() {
+        let (audit, keys) = (Audit::new(), vec![json!({ "key": "k" }); KEYS_MAX + 5]);
+        audit
+            .on_event(&PluginEvent::now(COMMAND_EXECUTED, "atlas", json!({ "keys": keys })))
+            .expect("it records");
+        assert_eq!(audit.recorded()[0]["data"], json!({ "keys": keys[..KEYS_MAX], "omittedKeys": 5 }));
     }
 }

@@ -63,6 +63,10 @@ impl Rules {
         if !command.writes {
             return None;
         }
+        let lists = [&self.allowed_prefixes, &self.denied_prefixes, &self.denied_suffixes];
+        if command.keys.is_empty() && lists.iter().any(|list| !list.is_empty()) {
+            return Some(format!("{} would also change keys whose names are not allowed", command.name));
+        }
         command.keys.iter().find_map(|key| self.problem_of(key))
     }
 

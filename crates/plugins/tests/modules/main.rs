@@ -194,3 +194,34 @@ async fn a_missing_module_fails_closed_if_its_last_version_did() {
     plugins.reload().await;
     assert!(decide(&plugins).await.unwrap_err().contains("cannot start"));
 }
+
+#[tokio::test]
+async fn large_commands_that_fail_do_not_suspend_a_module_for_small_ones() {
+    let dir = tempfile::tempdir().unwrap();
+    let allows = module("(call $answer (i32.const 2)) (i32.const 0)", "{}");
+    let patient = json!({ "permissions": ["commands", "values"], "decision_timeout_ms": 5_000 });
+    install(&dir.path().join("plugins"), "reader", &allows, patient);
+    let store =
+        Store::open(&StoreOptions { in_memory: true, ..StoreOptions::default() }, StoreDeps::default())
+            .unwrap();
+    let options = PluginOptions { dir: dir.path().join("plugins"), memory_max: base::ByteSize::mib(1) };
+    let plugins = Plugins::open(&store, &options, Vec::new());
+    enable(&plugins, "reader").await;
+    for is_suspended in [false, false, false, false, false, true] {
+        let refusal = plugins.before_command(&mut set(&"x".repeat(2 << 20))).await.unwrap_err();
+        assert_eq!(refusal.unavailable, is_suspended, "{refusal}");
+    }
+    assert_eq!(decide(&plugins).await, Ok("old".to_owned()));
+}
+
+#[tokio::test]
+async fn the_events_that_wait_for_a_plugin_are_limited_by_their_bytes() {
+    let dir = tempfile::tempdir().unwrap();
+    let plugins = open(dir.path());
+    enable(&plugins, "audit").await;
+    // Nothing is delivered meanwhile: the test has one thread.
+    let command = set(&"x".repeat(10 << 20));
+    (0..10).for_each(|_| plugins.command_executed(&command, true));
+    let audit = plugins.list().into_iter().find(|plugin| plugin.name == "audit").unwrap();
+    assert_eq!(audit.stats.dropped_events, 4);
+}

@@ -88,6 +88,15 @@ impl Context {
         RateLimitKey::of(&self.0.principal, self.starling().address())
     }
 
+    /// Returns a key that tells clients apart: the id of the session. Over HTTP, where each request
+    /// has an id of its own, it is the [`Context::caller_key`].
+    pub fn client_key(&self) -> String {
+        match self.starling().transport() {
+            super::Transport::Socket => self.starling().id().to_string(),
+            super::Transport::Rest | super::Transport::Demo => self.caller_key().to_string(),
+        }
+    }
+
     /// Returns the id of the request.
     pub fn request_id(&self) -> RequestId {
         self.0.request_id

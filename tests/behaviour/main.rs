@@ -97,6 +97,7 @@ mod idle_crowds;
 mod in_memory;
 mod jobs;
 mod jobs_blocking;
+mod jobs_large;
 mod jobs_owners;
 mod jobs_registration;
 mod jobs_rest;

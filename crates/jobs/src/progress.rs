@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 use super::error::{QueueError, check_depth};
 use super::ids::{JobId, LeaseToken};
 use super::job::LOG_LINE_MAX;
-use super::step::read;
+use super::without_result::read_without_result;
 use super::{JobNotification, JobQueue};
 
 /// The progress of a job.
@@ -36,9 +36,10 @@ pub struct Progress {
 const MESSAGE_MAX: usize = 1_024;
 const DATA_MAX: usize = 16 * 1_024;
 
-/// The last progress report of each running job.
+/// The last progress report of each running job. Its data is kept as text: parsed, it can take a
+/// hundred times as much.
 #[derive(Debug, Default)]
-pub(super) struct ProgressTable(Mutex<HashMap<JobId, Progress>>);
+pub(super) struct ProgressTable(Mutex<HashMap<JobId, (Progress, String)>>);
 
 impl ProgressTable {
     pub(super) fn forget(&self, id: JobId) {
@@ -73,13 +74,14 @@ impl JobQueue {
         }
         check_depth("data", &text)?;
         let view = self.store().view();
-        let job = read(&view, id).ok_or(QueueError::NotFound(id))?;
+        let job = read_without_result(&view, id).ok_or(QueueError::NotFound(id))?;
         if !job.is_held_by(token, view.now_ms()) {
             return Err(QueueError::LeaseLost(id));
         }
-        let progress =
-            Progress { progress: percent, message, data, attempt: job.attempts, at: view.now_ms() };
-        self.0.progress.0.lock().insert(id, progress.clone());
+        let kept =
+            Progress { progress: percent, message, data: None, attempt: job.attempts, at: view.now_ms() };
+        let progress = Progress { data, ..kept.clone() };
+        self.0.progress.0.lock().insert(id, (kept, text));
         self.notify(id, || JobNotification::Progress(id, job.kind, progress)).await;
         Ok(())
     }
@@ -96,6 +98,7 @@ impl JobQueue {
 
     /// The last progress report of a job, if there is one.
     pub fn progress_of(&self, id: JobId) -> Option<Progress> {
-        self.0.progress.0.lock().get(&id).cloned()
+        let (progress, data) = self.0.progress.0.lock().get(&id).cloned()?;
+        Some(Progress { data: serde_json::from_str(&data).ok(), ..progress })
     }
 }

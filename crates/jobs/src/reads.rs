@@ -105,18 +105,20 @@ impl JobQueue {
         Ok(job)
     }
 
-    /// Reads the record of a job. A large payload has a key of its own, and is left out.
+    /// Reads the record of a job. Its result and a large payload may be left out.
     ///
     /// # Errors
     /// If there is no such job.
     pub fn job_record(&self, id: JobId) -> Result<Job, QueueError> {
-        read(&self.store().view(), id).ok_or(QueueError::NotFound(id))
+        read_without_result(&self.store().view(), id).ok_or(QueueError::NotFound(id))
     }
 
     /// Why a job has ended without success in a version of the store, and when, in milliseconds
     /// since the Unix epoch; `None` if it has not. One that was deleted counts, without a time.
     pub fn failure_in(view: &View, id: JobId) -> Option<(String, Option<u64>)> {
-        let Some(job) = read(view, id) else { return Some(("its job no longer exists".to_owned(), None)) };
+        let Some(job) = read_without_result(view, id) else {
+            return Some(("its job no longer exists".to_owned(), None));
+        };
         let reason = match job.status {
             Status::Pending | Status::InProgress | Status::Done => return None,
             Status::Cancelled => "its job was cancelled".to_owned(),

@@ -12,6 +12,7 @@ use super::ids::{JobId, JobType, LeaseToken};
 use super::job::{AttemptOutcome, Job, Status};
 use super::keys;
 use super::options::QueueOptions;
+use super::without_result::read_without_result;
 use base::Random;
 use store::{Command, Condition, Expiry, Value, View};
 
@@ -109,9 +110,10 @@ impl<'a> JobStep<'a> {
         (self.commands, self.events)
     }
 
-    /// The job with this id.
+    /// The job with this id, without its result. Only one that is done has a result, and its record
+    /// is never written again.
     pub(super) fn job(&self, id: JobId) -> Result<Job, QueueError> {
-        read(self.view, id).ok_or(QueueError::NotFound(id))
+        read_without_result(self.view, id).ok_or(QueueError::NotFound(id))
     }
 
     pub(super) fn put(&mut self, key: String, value: Value, expiry: Expiry) {
@@ -270,5 +272,5 @@ pub(super) fn payload_of(view: &View, job: &Job) -> Option<Box<RawValue>> {
 /// Whether this lease is still open in the store: the event that ends it is still to come.
 pub(super) fn is_leased(view: &View, id: JobId, token: LeaseToken) -> bool {
     let is_it = |job: &Job| job.lease.as_ref().is_some_and(|lease| lease.token == token);
-    read(view, id).is_some_and(|job| job.status == Status::InProgress && is_it(&job))
+    read_without_result(view, id).is_some_and(|job| job.status == Status::InProgress && is_it(&job))
 }

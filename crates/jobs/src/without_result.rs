@@ -13,8 +13,8 @@ use super::keys;
 use super::step::read;
 use store::View;
 
-/// Reads a job whose result may be missing, so it must not be written back. A record with
-/// another order of members is read whole.
+/// Reads a job whose result may be missing, so it must not be written back if it is done. A record
+/// with another order of members is read whole.
 pub(super) fn read_without_result(view: &View, id: JobId) -> Option<Job> {
     parse(view.value(keys::job(id).as_bytes())?.as_bytes()).or_else(|| read(view, id))
 }

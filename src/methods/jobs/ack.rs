@@ -117,7 +117,7 @@ impl JobsAckParams {
         let result = result.map_err(|error| MethodError::invalid([error]))?;
         let owner = match effects.is_empty() {
             true => None,
-            false => active_owner(ctx, &answer(deps.queue.job(id))?)?,
+            false => active_owner(ctx, &answer(deps.queue.job_record(id))?)?,
         };
         let kv::OperationEffects { commands: effects, pending, shown } =
             kv::effects(ctx, deps, owner.as_ref(), effects).await?;

@@ -4,15 +4,17 @@ mod outcome;
 mod stop;
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+use futures_util::TryFutureExt;
 use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 use tokio_util::sync::CancellationToken;
 
-use self::outcome::send_outcome;
+use self::outcome::{make_call, send_outcome};
 use super::handlers::{HandlerError, HandlerOutput, Handlers};
 use crate::api::{self, HeldLease, JobShape, JobsExtendParams, JobsWorkParams, MethodRequest};
 use crate::cli::call_errors::{is_unauthorized, may_repeat};
@@ -69,7 +71,7 @@ pub(super) struct SocketWorker {
     types: Vec<JobType>,
     concurrency: usize,
     handlers: Handlers,
-    server: ServerArgs,
+    server: Arc<ServerArgs>,
     running: HashMap<JobId, Running>,
     /// Whether `running` has each live lease that a worker of this name has received.
     knows_all_leases: bool,
@@ -97,7 +99,7 @@ impl SocketWorker {
             types,
             concurrency,
             handlers,
-            server,
+            server: Arc::new(server),
             running,
             // A generated name has no predecessor.
             knows_all_leases: !has_given_name,
@@ -172,7 +174,7 @@ impl SocketWorker {
                 },
                 () = renewal.due() => renewal.renew(peer).await,
                 Some(ended) = self.ended.1.recv() => self.report(peer, ended).await?,
-                () = tokio::time::sleep_until(due) => self.extend(peer, false).await?,
+                () = tokio::time::sleep_until(due) => self.extend(peer).await?,
                 () = stopping.cancelled() => return Ok(()),
             }
         }
@@ -194,13 +196,16 @@ impl SocketWorker {
 
     fn start_job(&mut self, job: JobShape) {
         let Some(lease @ HeldLease { id, lease_token: token }) = job.held_lease() else { return };
-        let (handlers, ended) = (self.handlers.clone(), self.ended.0.clone());
+        let (handlers, ended, server) =
+            (self.handlers.clone(), self.ended.0.clone(), Arc::clone(&self.server));
         let payload =
             job.payload.and_then(|payload| serde_json::from_str(payload.get()).ok()).unwrap_or_default();
         let headers = [("traceparent", job.traceparent), ("tracestate", job.tracestate)];
         let trace: Vec<_> = headers.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let task = tokio::spawn(async move {
-            let done = handlers.run((&id.to_string(), &trace), job.r#type.as_str(), payload).await;
+            let id = id.to_string();
+            let done = handlers.run((&id, &trace), job.r#type.as_str(), payload);
+            let done = done.and_then(|output| make_call(&server, output)).await;
             // If the receiver is gone, the worker has stopped and released the job.
             let _ = ended.send((lease, done)).await;
         });
@@ -220,20 +225,13 @@ impl SocketWorker {
     }
 
     /// Reports the outcome of a job.
-    async fn report(&mut self, peer: &mut Client, (lease, mut done): FinishedJob) -> Result<(), ClientError> {
+    async fn report(&mut self, peer: &mut Client, (lease, done): FinishedJob) -> Result<(), ClientError> {
         let id = lease.id;
         // The lease is lost, or the job was leased again: the outcome no longer counts.
         if self.running.get(&id).is_none_or(|running| running.token != lease.lease_token) {
             return Ok(());
         }
-        if done.as_ref().is_ok_and(|output| output.call.is_some()) {
-            // The call may take long, and no lease is renewed in the meantime.
-            if let Err(error) = self.extend(peer, true).await {
-                self.report_later((lease, done), Duration::ZERO);
-                return Err(error);
-            }
-        }
-        match send_outcome(peer, lease, &mut done).await {
+        match send_outcome(peer, lease, &done).await {
             Ok(_) => {}
             // The lease has expired, or another worker holds it.
             Err(ClientError::Failed(failure)) if failure.code == LEASE_LOST => err!("{id}: {failure}"),
@@ -283,11 +281,11 @@ impl SocketWorker {
         due.map_or_else(|| after(NEVER), tokio::time::Instant::from_std)
     }
 
-    /// Renews the leases that are due, or all of them.
-    async fn extend(&mut self, peer: &mut Client, all: bool) -> Result<(), ClientError> {
+    /// Renews the leases that are due.
+    async fn extend(&mut self, peer: &mut Client) -> Result<(), ClientError> {
         let now = Instant::now();
         for (id, running) in &mut self.running {
-            if all || now.duration_since(running.extended) >= running.every {
+            if now.duration_since(running.extended) >= running.every {
                 running.extended = now;
                 let request = api::JOBS_EXTEND.with(&JobsExtendParams {
                     id: *id,

@@ -142,7 +142,7 @@ impl SocketWorker {
             tokio::select! {
                 // A job that has finished is reported rather than released.
                 biased;
-                () = sleep_until(due) => self.extend(peer, false).await?,
+                () = sleep_until(due) => self.extend(peer).await?,
                 Some(ended) = self.ended.1.recv() => {
                     let id = ended.0.id;
                     self.report(peer, ended).await?;

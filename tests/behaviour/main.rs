@@ -143,6 +143,7 @@ mod reverse_proxy;
 mod second_user;
 mod secrets;
 mod server_events;
+mod services;
 mod session_quota;
 mod sessions;
 mod signals;

@@ -9,6 +9,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::service::{Provider, ProviderSlot, Service, Unavailable};
+use super::waiting::WaitingCall;
 use crate::api::ProvidedMethod;
 use base::StarlingId;
 use protocol::{ErrorCode, MethodName, Payload};
@@ -35,12 +36,14 @@ pub(super) async fn run(
         checked.map_err(|error| MethodError::invalid([format!("payload: {error}")]))?;
     }
     let (mut tried, mut may_have_run) = (Vec::new(), false);
+    let bytes = payload.as_ref().map_or(0, Payload::len);
     while tried.len() < ATTEMPTS_MAX {
-        let slot = match ctx.unless_draining(free_slot(&service, &method, &ctx, &tried)).await.flatten() {
-            Ok(slot) => slot,
-            Err(_) if may_have_run => break,
-            Err(error) => return Err(error),
-        };
+        let slot =
+            match ctx.unless_draining(free_slot(&service, &method, &ctx, &tried, bytes)).await.flatten() {
+                Ok(slot) => slot,
+                Err(_) if may_have_run => break,
+                Err(error) => return Err(error),
+            };
         let provider = &slot.provider;
         let observer = TimeoutObserver { provider, ctx: &ctx };
         let answer = call(&method, provider, &ctx, payload.clone()).await;
@@ -51,7 +54,10 @@ pub(super) async fn run(
             Ok(answer) => return Ok(Reply::raw(answer)),
             // It has stopped to provide the method at this moment.
             Err(CallError::Failed(error)) if is_unknown(&error, &method.name) => {}
-            Err(CallError::Failed(error)) => return Err(error),
+            // With `SERVER_DRAINING`, the caller would send it again as one that has not run.
+            Err(CallError::Failed(error)) if error.code() != ErrorCode::ServerDraining.as_str() => {
+                return Err(error);
+            }
             Err(CallError::Timeout(_)) => return Err(ErrorCode::RequestTimeout.into()),
             // It does not fit the codec of the provider.
             Err(CallError::Send(error @ (SendError::Payload(_) | SendError::Encode(_)))) => {
@@ -59,7 +65,7 @@ pub(super) async fn run(
             }
             // What was not sent has done nothing.
             Err(CallError::Send(_)) => {}
-            Err(CallError::Lost) => {
+            Err(CallError::Lost | CallError::Failed(_)) => {
                 may_have_run = true;
                 if !method.idempotent {
                     break;
@@ -105,17 +111,21 @@ async fn free_slot(
     admitted_as: &Arc<ProvidedMethod>,
     ctx: &Context,
     tried: &[StarlingId],
+    bytes: usize,
 ) -> Result<ProviderSlot, MethodError> {
     let busy = || MethodError::from(ErrorCode::MethodBusy);
     let (mut waiting, mut disconnected_since) = (None, None);
+    // It keeps its place among the callers until it is notified.
+    let mut changed = pin!(service.changed.notified());
     loop {
-        let mut changed = pin!(service.changed.notified());
-        // From here on, no change is missed.
-        changed.as_mut().enable();
+        if waiting.as_ref().is_some_and(WaitingCall::has_turn) {
+            // From here on, no change is missed.
+            changed.as_mut().enable();
+        }
         if waiting.is_some() || !tried.is_empty() {
             ctx.recheck_permission()?;
         }
-        match service.take(ctx.starling().id(), tried) {
+        match service.take(ctx.starling().id(), tried, bytes) {
             Ok(_) if !service.has_rules_of(admitted_as) => {
                 return Err(busy().with_message(format!("{} has changed; call it again", ctx.method())));
             }
@@ -132,14 +142,19 @@ async fn free_slot(
             Err(Unavailable::Busy | Unavailable::Expected) => disconnected_since = None,
             Err(Unavailable::Disconnected) => {}
         }
-        if waiting.is_none() {
-            waiting = Some(service.wait(ctx.starling().id()).ok_or_else(busy)?);
-        }
+        let call = match &mut waiting {
+            Some(call) => call,
+            None => waiting.insert(service.waiting.add(ctx.client_key()).ok_or_else(busy)?),
+        };
+        let next_change = async {
+            changed.as_mut().await;
+            changed.set(service.changed.notified());
+        };
         // A provider that is connected again tells nobody.
         tokio::select! {
             biased;
             _ = ctx.cancelled() => return Err(busy()),
-            _ = timeout(ctx.remaining().min(LOOK), changed) => {}
+            _ = timeout(ctx.remaining().min(LOOK), call.wait(next_change)) => {}
         }
     }
 }

@@ -5,6 +5,7 @@ mod call;
 mod catalog;
 mod directory;
 mod service;
+mod waiting;
 
 use std::future::ready;
 
@@ -31,18 +32,23 @@ const TIMEOUT_MAX_MS: u64 = 3_600_000;
 
 /// Namespaces of the server, whether they are enabled or not. Who provides a method there could
 /// decide about others: access rules of topics may name `hooks:subscribe`.
-const BUILT_IN: [&str; 20] = [
+const BUILT_IN: [&str; 25] = [
     "admin",
     "audit",
     "auth",
+    "backups",
+    "cluster",
     "config",
     "demo",
     "hooks",
     "jobs",
     "kv",
     "limits",
+    "logs",
     "metrics",
+    "plugins",
     "proxy",
+    "research",
     "roles",
     "services",
     "sessions",

@@ -1,6 +1,5 @@
 //! A method with its providers.
 
-use std::collections::hash_map::{Entry, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
@@ -9,23 +8,18 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use super::waiting::WaitingCalls;
 use crate::api::{ProvidedMethod, ProviderStatus};
 use base::StarlingId;
 use session::dispatch::Starling;
-
-/// Calls of one method that may wait for a free provider.
-const WAITING_MAX: usize = 1_000;
-
-/// A caller with fewer waiting calls than this is admitted up to twice [`WAITING_MAX`], so that one
-/// caller cannot starve the others.
-const FEW_WAITING: usize = 16;
 
 /// A method that clients provide.
 #[derive(Default, Debug)]
 pub(super) struct Service {
     method: Mutex<Arc<ProvidedMethod>>,
+    /// In the order of their last registration.
     providers: Mutex<Vec<Arc<Provider>>>,
-    waiting: Mutex<WaitingCalls>,
+    pub(super) waiting: WaitingCalls,
     /// Set while none of the providers of the previous process is back: until when calls wait.
     expected_until: Mutex<Option<Instant>>,
     /// A provider has a free slot, has come or has gone.
@@ -36,6 +30,8 @@ pub(super) struct Service {
 #[derive(Debug)]
 pub(super) struct Provider {
     pub(super) starling: Starling,
+    /// The method as it has described it.
+    method: Arc<ProvidedMethod>,
     /// What its owner needs at each call: the identity of a session may change.
     permission: Option<String>,
     /// Whether its last call has timed out. Others are preferred then.
@@ -51,15 +47,6 @@ pub(super) struct ProviderSlot {
     service: Arc<Service>,
     pub(super) provider: Arc<Provider>,
 }
-
-#[derive(Default, Debug)]
-struct WaitingCalls {
-    total: usize,
-    by_caller: HashMap<StarlingId, usize>,
-}
-
-/// Counts a call as waiting until it is dropped.
-pub(super) struct WaitingCall<'a>(&'a Service, StarlingId);
 
 /// Why a call gets no slot now.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -122,35 +109,37 @@ impl Service {
         self.method.lock().name.is_empty()
     }
 
-    /// Adds a provider, or changes it.
+    /// Adds a provider with the current description, or changes it.
     pub(super) fn add(&self, starling: &Starling, permission: Option<String>, concurrency: usize) {
         let mut providers = self.providers.lock();
         let before = providers.iter().position(|known| known.starling.id() == starling.id());
-        let running = before.map(|index| Arc::clone(&providers.swap_remove(index).running));
+        let running = before.map(|index| Arc::clone(&providers.remove(index).running));
         let running = running.unwrap_or_default();
-        let (starling, hung) = (starling.clone(), AtomicBool::new(false));
-        providers.push(Arc::new(Provider { starling, permission, hung, concurrency, running }));
+        let (starling, method, hung) = (starling.clone(), self.method(), AtomicBool::new(false));
+        providers.push(Arc::new(Provider { starling, method, permission, hung, concurrency, running }));
         self.stop_expecting();
         drop(providers);
         self.changed.notify_waiters();
     }
 
-    /// Removes a provider. Returns whether nobody is left.
-    pub(super) fn remove(&self, session: StarlingId) -> bool {
+    /// Removes a provider. Returns the description of the last one that is left.
+    pub(super) fn remove(&self, session: StarlingId) -> Option<Arc<ProvidedMethod>> {
         let mut providers = self.providers.lock();
         providers.retain(|provider| provider.starling.id() != session);
-        let nobody = providers.is_empty();
+        let last = providers.last().map(|last| Arc::clone(&last.method));
         drop(providers);
         self.changed.notify_waiters();
-        nobody
+        last
     }
 
     /// Takes a slot of the provider with the fewest calls. Those in `tried` are left out, and those
-    /// whose node stops, unless they call themselves: their answer may depend on that.
+    /// whose node stops, unless they call themselves: their answer may depend on that. One whose
+    /// outbox has no room for so many `bytes` is busy: it would be closed as a slow consumer.
     pub(super) fn take(
         self: &Arc<Self>,
         caller: StarlingId,
         tried: &[StarlingId],
+        bytes: usize,
     ) -> Result<ProviderSlot, Unavailable> {
         let providers = self.providers.lock();
         let is_eligible = |it: &Provider| !tried.contains(&it.starling.id()) && it.may_provide();
@@ -158,7 +147,7 @@ impl Service {
             |it: &Provider| it.starling.is_behind_stopping_node() && it.starling.id() != caller;
         let is_usable =
             |it: &Provider| is_eligible(it) && !is_on_stopping_node(it) && it.starling.is_connected();
-        if let Some(best) = least_busy(&providers, is_usable) {
+        if let Some(best) = least_busy(&providers, |it| is_usable(it) && it.starling.has_spare_room(bytes)) {
             best.running.fetch_add(1, Ordering::Relaxed);
             return Ok(ProviderSlot { service: Arc::clone(self), provider: Arc::clone(best) });
         }
@@ -172,22 +161,6 @@ impl Service {
             Some(_) => Unavailable::Disconnected,
             None => Unavailable::Nobody,
         })
-    }
-
-    /// Counts a call that waits for a free provider. `None` if there are too many.
-    pub(super) fn wait(&self, caller: StarlingId) -> Option<WaitingCall<'_>> {
-        let mut waiting = self.waiting.lock();
-        let has_few = waiting.by_caller.get(&caller).is_none_or(|own| *own < FEW_WAITING);
-        if waiting.total >= if has_few { 2 * WAITING_MAX } else { WAITING_MAX } {
-            return None;
-        }
-        waiting.total += 1;
-        *waiting.by_caller.entry(caller).or_default() += 1;
-        Some(WaitingCall(self, caller))
-    }
-
-    pub(super) fn waiting(&self) -> usize {
-        self.waiting.lock().total
     }
 
     pub(super) fn providers(&self) -> Vec<ProviderStatus> {
@@ -216,19 +189,6 @@ fn least_busy(providers: &[Arc<Provider>], is_usable: impl Fn(&Provider) -> bool
         }
     }
     best
-}
-
-impl Drop for WaitingCall<'_> {
-    fn drop(&mut self) {
-        let mut waiting = self.0.waiting.lock();
-        waiting.total -= 1;
-        if let Entry::Occupied(mut own) = waiting.by_caller.entry(self.1) {
-            *own.get_mut() -= 1;
-            if *own.get() == 0 {
-                own.remove();
-            }
-        }
-    }
 }
 
 impl Drop for ProviderSlot {

@@ -8,12 +8,13 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 use parking_lot::{Mutex, RwLock};
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use super::context::Context;
 use super::error::MethodError;
 use super::handler;
 use super::limits::RateLimiter;
-use super::method::{Handler, Method, MethodDescription};
+use super::method::{Handler, Method, MethodDescription, check_untrusted};
 use super::method_options::MethodOptions;
 use super::options::MethodDefaults;
 use super::registry::RegistryError;
@@ -113,6 +114,17 @@ impl DynamicMethods {
         self.insert(name, options, handler::passing(handler), true)
     }
 
+    /// Checks that a method with this schema could be added, or `replace` one, and changes nothing.
+    ///
+    /// # Errors
+    /// As [`DynamicMethods::method`].
+    pub fn check(&self, name: &str, schema: Option<&Value>, replace: bool) -> Result<(), RegistryError> {
+        let method = MethodName::new(name)?;
+        self.check_name(&self.0.names.lock(), &method, replace)?;
+        let checked = schema.map_or(Ok(()), check_untrusted);
+        checked.map_err(|problem| RegistryError::Schema { method, problem })
+    }
+
     /// Removes a method that was added here. Running calls are finished. Returns whether it
     /// existed.
     pub fn remove(&self, name: &str) -> bool {
@@ -149,6 +161,16 @@ impl DynamicMethods {
         self.0.names.lock().fixed.insert(name.into());
     }
 
+    fn check_name(&self, names: &Names, name: &MethodName, replace: bool) -> Result<(), RegistryError> {
+        let replace = replace || names.provisional.contains(name.as_str());
+        match names.fixed.contains(name.as_str())
+            || !replace && self.0.methods.read().contains_key(name.as_str())
+        {
+            true => Err(RegistryError::Twice(name.clone())),
+            false => Ok(()),
+        }
+    }
+
     fn insert(
         &self,
         name: &str,
@@ -159,12 +181,7 @@ impl DynamicMethods {
         let name = MethodName::new(name)?;
         let shared = &self.0;
         let mut names = shared.names.lock();
-        let replace = replace || names.provisional.contains(name.as_str());
-        if names.fixed.contains(name.as_str())
-            || !replace && shared.methods.read().contains_key(name.as_str())
-        {
-            return Err(RegistryError::Twice(name));
-        }
+        self.check_name(&names, &name, replace)?;
         let measured = names.measured.contains(name.as_str()) || names.measured.len() < MEASURED_MAX;
         let label = if measured { name.as_str() } else { "other" };
         if measured {

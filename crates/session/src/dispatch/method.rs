@@ -78,6 +78,16 @@ pub struct Method {
     pub(super) limits: MethodPolicies,
 }
 
+/// Comes before the compiler, because that follows references too.
+fn check_limits(schema: &Value) -> Result<(), String> {
+    SchemaGraph::of(schema).map_err(|error| error.to_string())?.check_limits()
+}
+
+/// Checks a schema as [`Method::compile_untrusted`] does.
+pub(super) fn check_untrusted(schema: &Value) -> Result<(), String> {
+    check_limits(schema).and_then(|()| PayloadSchema::new(schema).map(drop))
+}
+
 impl Method {
     /// Creates a method.
     pub(super) fn new(
@@ -112,13 +122,8 @@ impl Method {
 
     /// Compiles a schema that may come from a client, and so must be within the limits.
     pub(super) fn compile_untrusted(&self) -> Result<(), RegistryError> {
-        // The limits come first, because the compiler follows references too.
-        let check = |schema| SchemaGraph::of(schema).map_err(|error| error.to_string())?.check_limits();
-        self.options
-            .schema
-            .as_ref()
-            .map_or(Ok(()), check)
-            .map_err(|problem| self.invalid_schema(&problem))?;
+        let checked = self.options.schema.as_ref().map_or(Ok(()), check_limits);
+        checked.map_err(|problem| self.invalid_schema(&problem))?;
         self.compile()
     }
 

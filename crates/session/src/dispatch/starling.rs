@@ -257,12 +257,16 @@ impl Starling {
         self.0.session().is_some_and(SessionPeer::is_connected)
     }
 
+    /// Returns whether a message of about `bytes` would leave half of the outbox free.
+    pub fn has_spare_room(&self, bytes: usize) -> bool {
+        self.0.session().is_none_or(|session| session.has_spare_room(bytes))
+    }
+
     /// Backpressure for a stream of notifications, which would close a client that reads slowly:
     /// waits until there is room for one of about `bytes`, for 10 seconds at most.
     pub async fn wait_for_room(&self, bytes: usize) {
-        let has_room = || self.0.session().is_none_or(|session| session.has_spare_room(bytes));
-        if !has_room() {
-            crate::wait_for_room(has_room).await;
+        if !self.has_spare_room(bytes) {
+            crate::wait_for_room(|| self.has_spare_room(bytes)).await;
         }
     }
 

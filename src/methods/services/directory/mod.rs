@@ -1,5 +1,7 @@
 //! Which clients provide which methods, and who has a free slot.
 
+mod restored;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
@@ -80,56 +82,6 @@ impl ServiceDirectory {
         Self(Arc::new(Directory { methods: methods.clone(), catalog, everyone, state: Mutex::default() }))
     }
 
-    /// Adds the methods of the previous process. They are removed unless a provider returns within
-    /// `disconnection_ttl`, as if there had been no restart.
-    pub(super) fn restore(&self, disconnection_ttl: Duration) {
-        let stored = self.0.catalog.methods();
-        if stored.is_empty() {
-            return;
-        }
-        for method in stored {
-            let service = Arc::new(Service::restored(RETURN));
-            match self.describe(&service, &method) {
-                Ok(()) => {
-                    self.0.methods.mark_provisional(&method.name);
-                    self.0.state.lock().services.insert(method.name, service);
-                }
-                // The server has a method of that name now.
-                Err(_) => self.0.catalog.set(&method.name, None),
-            }
-        }
-        self.0.state.lock().withdrawn = Some(BTreeSet::new());
-        let directory = self.clone();
-        actix_rt::spawn(async move {
-            tokio::time::sleep(RETURN).await;
-            directory.remove_restored(|state| state.withdrawn.take().unwrap_or_default());
-            tokio::time::sleep(disconnection_ttl.saturating_sub(RETURN)).await;
-            directory.remove_restored(|state| state.services.keys().cloned().collect());
-        });
-    }
-
-    /// Removes those of the chosen methods that are restored, and without a provider so far.
-    fn remove_restored(&self, choose: impl FnOnce(&mut State) -> BTreeSet<String>) {
-        let mut state = self.0.state.lock();
-        for name in choose(&mut state) {
-            if self.claim_restored(&mut state, &name) {
-                self.0.methods.remove(&name);
-                self.forget(&mut state, &name);
-            }
-        }
-    }
-
-    /// Whether a method is restored and without a provider so far. One whose name the program has
-    /// taken meanwhile is forgotten.
-    fn claim_restored(&self, state: &mut State, name: &str) -> bool {
-        let is_restored = state.services.get(name).is_some_and(|service| service.is_expecting());
-        if is_restored && !self.0.methods.confirm(name) {
-            self.forget(state, name);
-            return false;
-        }
-        is_restored
-    }
-
     /// Lets a session provide methods, all or none. What it has said about them before is replaced.
     ///
     /// # Errors
@@ -148,8 +100,15 @@ impl ServiceDirectory {
         if before.len() + new.len() > METHODS_MAX {
             return Err(ProvideError::TooMany);
         }
+        for method in methods {
+            let known = state.services.get(&method.name);
+            if known.is_none_or(|service| *service.method() != *method) {
+                self.0.methods.check(&method.name, method.schema.as_ref(), known.is_some())?;
+            }
+        }
         self.follow(&mut state, starling);
         for method in methods {
+            // It fails only if the program has taken the name meanwhile.
             if let Err(error) = self.provide_one(&mut state, method, starling, concurrency) {
                 for name in new {
                     self.remove(&mut state, name, id);
@@ -243,26 +202,21 @@ impl ServiceDirectory {
         self.remove(&mut self.0.state.lock(), name, starling.id())
     }
 
-    /// Removes a restored method, but not before [`RETURN`] has passed since the start: its former
-    /// providers are unknown, and another one may come back.
-    fn withdraw_restored(&self, name: &str) {
-        self.remove_restored(|state| {
-            let mut names = BTreeSet::from_iter(state.services.contains_key(name).then(|| name.to_owned()));
-            state.withdrawn.iter_mut().for_each(|later| later.append(&mut names));
-            names
-        });
-    }
-
     fn remove(&self, state: &mut State, name: &str, session: StarlingId) -> bool {
         let provided = state.pages.get_mut(&session).is_some_and(|page| page.provides.remove(name));
-        if provided
-            && let Some(service) = state.services.get(name)
-            && service.remove(session)
-        {
-            self.0.methods.remove(name);
-            self.forget(state, name);
+        let Some(service) = state.services.get(name).filter(|_| provided) else { return provided };
+        match service.remove(session) {
+            None => {
+                self.0.methods.remove(name);
+                self.forget(state, name);
+            }
+            // The permission and the schema of one that has left must not apply to the others.
+            Some(last) if last != service.method() && self.describe(service, &last).is_ok() => {
+                self.0.catalog.set(name, Some(&last));
+            }
+            Some(_) => {}
         }
-        provided
+        true
     }
 
     fn forget(&self, state: &mut State, name: &str) {
@@ -291,7 +245,7 @@ impl ServiceDirectory {
         let state = self.0.state.lock();
         let status = |service: &Arc<Service>| ServiceStatus {
             method: (*service.method()).clone(),
-            waiting: service.waiting(),
+            waiting: service.waiting.count(),
             providers: service.providers(),
         };
         state.services.values().map(status).collect()

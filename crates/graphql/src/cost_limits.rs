@@ -2,6 +2,7 @@
 //! validated, and of its response while that is built. Lists and aliases multiply each other, also
 //! in introspection, which calls no method and so needs no permission.
 
+use std::pin::pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -18,8 +19,9 @@ use futures_util::stream::{self, BoxStream, StreamExt};
 use tokio::sync::Notify;
 
 use super::expansion::{check_expansion, memory_of, variable_definitions};
-use super::memory_budget::{MemoryBudget, MemoryShare};
-use super::request::has_operation;
+use super::memory_budget::{ClientNetwork, MemoryBudget, MemoryShare};
+use super::pacing::{Pacing, ResponseQueues};
+use super::request::{check_subscription, has_operation};
 use super::request_memory::{OperationMemory, RequestMemoryError, query_bytes, values_bytes};
 
 const TOO_LARGE: &str = "RESPONSE_TOO_LARGE";
@@ -44,6 +46,7 @@ pub(crate) struct CostLimits {
     /// The most fields, fragments, directives and arguments of an expanded query.
     pub(crate) selections_max: usize,
     pub(crate) memory: MemoryBudget,
+    pub(crate) queues: Arc<ResponseQueues>,
 }
 
 /// The memory of the responses of a batch so far. They share the limit of one.
@@ -61,6 +64,7 @@ struct RequestCost {
     object_bytes: AtomicUsize,
     responses: MemoryBudget,
     response: Arc<ResponseCost>,
+    queues: Arc<ResponseQueues>,
     /// The memory of the parsed query, and that of its variables.
     parsed_bytes: OnceLock<(usize, usize)>,
     memory: OnceLock<OperationMemory>,
@@ -74,12 +78,18 @@ struct ResponseCost {
     share: OnceLock<MemoryShare>,
     operation: OnceLock<OperationType>,
     exceeded: Notify,
+    pacing: Pacing,
 }
 
 impl ExtensionFactory for CostLimits {
     fn create(&self) -> Arc<dyn Extension> {
         let (selections_max, responses) = (self.selections_max, self.memory.clone());
-        Arc::new(RequestCost { selections_max, responses, ..RequestCost::default() })
+        Arc::new(RequestCost {
+            selections_max,
+            responses,
+            queues: Arc::clone(&self.queues),
+            ..RequestCost::default()
+        })
     }
 }
 
@@ -97,6 +107,7 @@ impl Extension for RequestCost {
         let size = size.map_err(|text| ServerError::new(text, None))?;
         self.object_bytes.store(size.unresolved_max * FIELD_BYTES, Ordering::Relaxed);
         variable_definitions(document).try_for_each(|it| check_known(&it.var_type.node, context))?;
+        check_subscription(document, chosen.as_deref()).map_err(|text| ServerError::new(text, None))?;
         let is = |wanted: &OperationType| has_operation(document, chosen.as_deref(), *wanted);
         let operation = [OperationType::Query, OperationType::Subscription].into_iter().find(is);
         self.response.operation.get_or_init(|| operation.unwrap_or(OperationType::Mutation));
@@ -144,6 +155,8 @@ impl Extension for RequestCost {
         let state = Some((next.run(context, responses), Arc::clone(&self.response)));
         let limited = stream::unfold(state, |state| async {
             let (mut responses, cost) = state?;
+            // Each event has the limit for itself.
+            cost.bytes.store(0, Ordering::Relaxed);
             match cost.limit(responses.next()).await {
                 Ok(response) => Some((response?, Some((responses, cost)))),
                 Err(error) => Some((Response::from_errors(vec![error]), None)),
@@ -182,6 +195,12 @@ impl Extension for RequestCost {
         let is_leaf = info.field.selection_set.node.items.is_empty();
         let object_bytes = if is_leaf { 0 } else { self.object_bytes.load(Ordering::Relaxed) };
         self.response.count(FIELD_BYTES + object_bytes).await;
+        if !self.response.is_subscription() {
+            self.response
+                .pacing
+                .admit(1 + object_bytes / FIELD_BYTES, || self.queues.of(network(context)))
+                .await;
+        }
         let resolved = next.run(context, info).await;
         let bytes = match &resolved {
             Ok(value) => value.as_ref().filter(|_| is_leaf).map_or(0, memory_of),
@@ -195,18 +214,21 @@ impl Extension for RequestCost {
 
 impl RequestCost {
     fn response_share(&self, context: &ExtensionContext<'_>) -> MemoryShare {
-        self.responses.share(context.data_opt().copied().unwrap_or_default())
+        self.responses.share(network(context))
     }
 }
 
 impl ResponseCost {
     /// Builds a response, unless it exceeds a limit.
     async fn limit<T>(&self, building: impl Future<Output = T>) -> ServerResult<T> {
-        let built = tokio::select! {
-            biased;
-            () = self.exceeded.notified() => Err(self.error()),
-            response = building => Ok(response),
-        };
+        let limited = pin!(async {
+            tokio::select! {
+                biased;
+                () = self.exceeded.notified() => Err(self.error()),
+                response = building => Ok(response),
+            }
+        });
+        let built = self.pacing.run(limited).await;
         self.share.get().inspect(|share| share.release());
         built
     }
@@ -237,6 +259,10 @@ impl ResponseCost {
     fn is_subscription(&self) -> bool {
         self.operation.get() == Some(&OperationType::Subscription)
     }
+}
+
+fn network(context: &ExtensionContext<'_>) -> ClientNetwork {
+    context.data_opt().copied().unwrap_or_default()
 }
 
 fn error(code: &str, text: &str) -> ServerError {

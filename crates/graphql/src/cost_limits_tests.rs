@@ -1,19 +1,29 @@
-use async_graphql::dynamic::{DynamicRequestExt, Field, FieldFuture, FieldValue, Object, Schema, TypeRef};
+use std::time::Duration;
+
+use async_graphql::dynamic::{
+    DynamicRequestExt, Field, FieldFuture, FieldValue, Object, Schema, Subscription, SubscriptionField,
+    SubscriptionFieldFuture, TypeRef,
+};
+use futures_util::FutureExt;
+use futures_util::future::join_all;
 
 use super::*;
 use crate::RequestMemory;
-use crate::memory_budget::{ClientNetwork, NETWORK_BYTES_MAX};
+use crate::memory_budget::NETWORK_BYTES_MAX;
 use crate::types::member_field;
 
-/// Queries and mutations with a field `long` of a megabyte, and a field `short`.
-fn schema(memory: &MemoryBudget) -> Schema {
+/// An object with a field `long` of a megabyte, and a field `short`.
+fn object(name: &str) -> Object {
     let field = |name, bytes| {
         Field::new(name, TypeRef::named(TypeRef::STRING), move |_| {
             FieldFuture::from_value(Some("x".repeat(bytes).into()))
         })
     };
-    let object = |name| Object::new(name).field(field("long", 1 << 20)).field(field("short", 1));
-    let limits = CostLimits { selections_max: 100, memory: memory.clone() };
+    Object::new(name).field(field("long", 1 << 20)).field(field("short", 1))
+}
+
+fn schema(memory: &MemoryBudget) -> Schema {
+    let limits = CostLimits { selections_max: 100, memory: memory.clone(), queues: Arc::default() };
     let schema = Schema::build("Query", Some("Mutation"), None).extension(limits);
     schema.register(object("Query")).register(object("Mutation")).finish().unwrap()
 }
@@ -84,4 +94,72 @@ async fn an_alias_does_not_copy_the_members_that_it_leaves_out() {
     let request = "{ alias: items { address } }".root_value(FieldValue::value(root));
     let response = schema.finish().unwrap().execute(request).await;
     assert_eq!(response.data, async_graphql::value!({ "alias": [{ "address": expected }] }));
+}
+
+/// A subscription `events` with 200 objects, a query `items` with 20,000, and one that `never`
+/// ends.
+fn streaming_schema() -> Schema {
+    fn items<'a>(count: usize) -> impl Iterator<Item = FieldValue<'a>> {
+        std::iter::repeat_with(|| FieldValue::value(true)).take(count)
+    }
+    let events = SubscriptionField::new("events", TypeRef::named("Item"), move |_| {
+        SubscriptionFieldFuture::new(async move { Ok(stream::iter(items(200).map(Ok))) })
+    });
+    let list = Field::new("items", TypeRef::named_list("Item"), move |_| {
+        FieldFuture::new(async move { Ok(Some(FieldValue::list(items(20_000)))) })
+    });
+    let never = Field::new("never", TypeRef::named(TypeRef::INT), |_| {
+        FieldFuture::new(std::future::pending::<async_graphql::Result<Option<Value>>>())
+    });
+    let limits = CostLimits { selections_max: 100, memory: MemoryBudget::default(), queues: Arc::default() };
+    let schema = Schema::build("Query", None, Some("Subscription")).extension(limits);
+    let schema = schema.register(Object::new("Query").field(list).field(never)).register(object("Item"));
+    schema.register(Subscription::new("Subscription").field(events)).finish().unwrap()
+}
+
+#[tokio::test]
+async fn a_subscription_goes_on_beyond_the_size_of_one_response() {
+    let events = streaming_schema().execute_stream("subscription { events { long } }");
+    assert_eq!(events.map(|event| event.is_ok()).collect::<Vec<_>>().await, [true; 200]);
+}
+
+#[tokio::test]
+async fn a_subscription_without_a_single_root_field_is_refused() {
+    for root in ["a: events { short } b: events { short }", "... on Subscription { events { short } }"] {
+        let first = streaming_schema().execute_stream(format!("subscription {{ {root} }}")).next().await;
+        assert!(first.unwrap().errors[0].message.contains("exactly one top-level field"), "{root}");
+    }
+}
+
+/// The clock of the test only moves while all tasks wait.
+#[tokio::test(start_paused = true)]
+async fn a_large_response_is_built_with_pauses_and_a_small_one_without() {
+    for (query, pauses) in [("{ __typename }", 0..1), ("{ items { short } }", 8..25)] {
+        let began = tokio::time::Instant::now();
+        assert!(streaming_schema().execute(query).await.is_ok());
+        assert!(pauses.contains(&began.elapsed().as_millis()), "{query}: {:?}", began.elapsed());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn large_responses_that_do_not_fit_together_take_turns_but_none_while_it_waits() {
+    let schema = streaming_schema();
+    let waiting = join_all((0..2).map(|_| schema.execute("{ never items { short } }")));
+    let aliases = String::from_iter((0..8).map(|number| format!("a{number}: short ")));
+    let large = join_all((0..5).map(|_| schema.execute(format!("{{ items {{ {aliases} }} }}"))));
+    tokio::select! {
+        biased;
+        _ = waiting => unreachable!(),
+        responses = large => assert!(responses.iter().all(Response::is_ok)),
+        () = tokio::time::sleep(Duration::from_millis(499)) => panic!("they get no turn"),
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn responses_that_nobody_polls_do_not_block_the_next_one() {
+    let schema = streaming_schema();
+    let mut stalled = pin!(join_all((0..3).map(|_| schema.execute("{ items { short } }"))));
+    assert!(stalled.as_mut().now_or_never().is_none());
+    let next = tokio::time::timeout(Duration::from_secs(1), schema.execute("{ items { short } }"));
+    assert!(next.await.unwrap().is_ok());
 }

@@ -13,6 +13,7 @@ mod expansion;
 mod memory_budget;
 mod operations;
 mod options;
+mod pacing;
 mod persisted;
 mod query_shape;
 mod request;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use async_graphql::parser::parse_query;
-use async_graphql::parser::types::{ExecutableDocument, OperationType};
+use async_graphql::parser::types::{ExecutableDocument, OperationDefinition, OperationType, Selection};
 use async_graphql::{Name, Request};
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -65,8 +65,30 @@ pub fn may_mutate(query: &str, name: Option<&str>) -> bool {
 }
 
 pub(crate) fn has_operation(document: &ExecutableDocument, name: Option<&str>, of: OperationType) -> bool {
-    let mut operations = document.operations.iter();
-    operations.any(|(own, it)| it.node.ty == of && (name.is_none() || name == own.map(Name::as_str)))
+    chosen(document, name).any(|it| it.ty == of)
+}
+
+/// The operation of this name, or all.
+fn chosen<'a>(
+    document: &'a ExecutableDocument,
+    name: Option<&'a str>,
+) -> impl Iterator<Item = &'a OperationDefinition> {
+    let operations = document.operations.iter();
+    operations.filter(move |(own, _)| name.is_none() || name == own.map(Name::as_str)).map(|(_, it)| &it.node)
+}
+
+/// Checks that a subscription has a single root field, as the specification demands. The library
+/// would run all of them, and ignore one in a fragment.
+pub(crate) fn check_subscription(
+    document: &ExecutableDocument,
+    name: Option<&str>,
+) -> Result<(), &'static str> {
+    let is_valid = chosen(document, name).filter(|it| it.ty == OperationType::Subscription).all(
+        |it| matches!(&it.selection_set.node.items[..], [only] if matches!(only.node, Selection::Field(_))),
+    );
+    is_valid
+        .then_some(())
+        .ok_or("a subscription must select exactly one top-level field, outside of fragments")
 }
 
 /// How many bytes the results of a request have so far.

@@ -59,6 +59,7 @@ pub fn build(registry: &Registry, options: &GraphQlOptions) -> Result<Schema, Sc
         .extension(PersistedQueries::new(options.persisted_max))
         // After the persisted queries, so that a query found by its hash is checked too.
         .extension(CostLimits {
+            queues: Default::default(),
             selections_max: options.complexity_max.saturating_mul(10),
             memory: Default::default(),
         });

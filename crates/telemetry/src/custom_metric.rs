@@ -76,6 +76,9 @@ impl CustomMetric {
         if self.labels.len() > LABELS_MAX || self.labels.iter().any(|label| label.len() > TEXT_BYTES_MAX) {
             return invalid("labels", "must be at most 10, each of at most 200 bytes");
         }
+        if self.labels.iter().enumerate().any(|(at, label)| self.labels[..at].contains(label)) {
+            return invalid("labels", "must differ from each other");
+        }
         let is_reserved = |label: &String| label.starts_with("__") || label == "le";
         if self.labels.iter().any(is_reserved) {
             return invalid("labels", "le and names that begin with __ are reserved");

@@ -1,20 +1,16 @@
 //! Custom metrics: counters, gauges and histograms that an application defines while the server
 //! runs.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
-use prometheus::core::{Collector, Desc};
-use prometheus::proto::MetricFamily;
-use prometheus::{CounterVec, GaugeVec, HistogramOpts, HistogramVec, Opts, Registry};
+use prometheus::Registry;
 
-use super::custom_metric::{CustomMetric, CustomMetricError, CustomMetricKind, TEXT_BYTES_MAX};
+use super::custom_metric::{CustomMetric, CustomMetricError, CustomMetricKind};
+use super::custom_series::DefinedMetric;
 
 /// The most custom metrics.
 const METRICS_MAX: usize = 200;
-
-/// The most combinations of label values of one metric. Each takes memory here and in Prometheus.
-const SERIES_MAX: usize = 1_000;
 
 /// The custom metrics of a server.
 #[derive(Debug)]
@@ -23,25 +19,6 @@ pub struct CustomMetrics {
     metrics: Mutex<BTreeMap<String, DefinedMetric>>,
 }
 
-#[derive(Debug)]
-struct DefinedMetric {
-    definition: CustomMetric,
-    values: MetricValues,
-    /// The combinations of label values that it has.
-    series: HashSet<Vec<String>>,
-}
-
-#[derive(Clone, Debug)]
-enum MetricValues {
-    Counter(CounterVec),
-    Gauge(GaugeVec),
-    Histogram(HistogramVec),
-}
-
-/// Registers a metric by its name alone. The registry remembers labels and help texts for ever, and
-/// would refuse other ones after a removal.
-struct NamedCollector(Desc, MetricValues);
-
 impl CustomMetrics {
     pub(super) fn new(registry: &Registry) -> Self {
         Self { registry: registry.clone(), metrics: Mutex::default() }
@@ -49,7 +26,7 @@ impl CustomMetrics {
 
     /// Returns all definitions, ordered by name.
     pub fn list(&self) -> Vec<CustomMetric> {
-        self.metrics.lock().values().map(|metric| metric.definition.clone()).collect()
+        self.metrics.lock().values().map(|metric| (*metric.definition).clone()).collect()
     }
 
     /// Defines a metric. Defining it again as it is changes nothing.
@@ -59,17 +36,23 @@ impl CustomMetrics {
     pub fn define(&self, definition: CustomMetric) -> Result<(), CustomMetricError> {
         definition.check()?;
         let mut metrics = self.metrics.lock();
-        if metrics.get(&definition.name).is_some_and(|known| known.definition == definition) {
+        if metrics.get(&definition.name).is_some_and(|known| *known.definition == definition) {
             return Ok(());
         }
         if metrics.len() >= METRICS_MAX {
             return Err(CustomMetricError::Full("custom metrics", METRICS_MAX));
         }
-        let values = MetricValues::new(&definition)?;
-        let taken = |_| CustomMetricError::Taken(definition.name.clone());
-        self.registry.register(values.collector(&definition.name)?).map_err(taken)?;
-        let series = HashSet::new();
-        metrics.insert(definition.name.clone(), DefinedMetric { definition, values, series });
+        let names = sample_names(&definition);
+        let overlaps =
+            |known: &&DefinedMetric| sample_names(&known.definition).iter().any(|it| names.contains(it));
+        if let Some(known) = metrics.values().find(overlaps) {
+            return Err(CustomMetricError::Taken(known.definition.name.clone()));
+        }
+        let (name, metric) = (definition.name.clone(), DefinedMetric::new(definition)?);
+        self.registry
+            .register(Box::new(metric.clone()))
+            .map_err(|_| CustomMetricError::Taken(name.clone()))?;
+        metrics.insert(name, metric);
         Ok(())
     }
 
@@ -83,8 +66,8 @@ impl CustomMetrics {
         labels: &BTreeMap<String, String>,
         value: f64,
     ) -> Result<(), CustomMetricError> {
-        let mut metrics = self.metrics.lock();
-        let metric = metrics.get_mut(name).ok_or_else(|| CustomMetricError::Unknown(name.to_owned()))?;
+        let metrics = self.metrics.lock();
+        let metric = metrics.get(name).ok_or_else(|| CustomMetricError::Unknown(name.to_owned()))?;
         metric.record(labels, value)
     }
 
@@ -96,7 +79,7 @@ impl CustomMetrics {
         let removed = self.metrics.lock().remove(name);
         let metric = removed.ok_or_else(|| CustomMetricError::Unknown(name.to_owned()))?;
         // It was registered when it was defined.
-        let _ = self.registry.unregister(metric.values.collector(name)?);
+        let _ = self.registry.unregister(Box::new(metric));
         Ok(())
     }
 
@@ -105,11 +88,11 @@ impl CustomMetrics {
     /// # Errors
     /// If there is no such metric.
     pub fn reset(&self, name: Option<&str>) -> Result<(), CustomMetricError> {
-        let mut metrics = self.metrics.lock();
+        let metrics = self.metrics.lock();
         if let Some(name) = name.filter(|name| !metrics.contains_key(*name)) {
             return Err(CustomMetricError::Unknown(name.to_owned()));
         }
-        let chosen = metrics.iter_mut().filter(|(known, _)| name.is_none_or(|name| name == *known));
+        let chosen = metrics.iter().filter(|(known, _)| name.is_none_or(|name| name == *known));
         chosen.for_each(|(_, metric)| metric.reset());
         Ok(())
     }
@@ -123,99 +106,23 @@ impl CustomMetrics {
     }
 }
 
-impl MetricValues {
-    fn new(definition: &CustomMetric) -> Result<Self, CustomMetricError> {
-        let CustomMetric { name, kind, help, labels, buckets } = definition;
-        let labels: Vec<&str> = labels.iter().map(String::as_str).collect();
-        let made = match kind {
-            CustomMetricKind::Counter => CounterVec::new(Opts::new(name, help), &labels).map(Self::Counter),
-            CustomMetricKind::Gauge => GaugeVec::new(Opts::new(name, help), &labels).map(Self::Gauge),
-            CustomMetricKind::Histogram => {
-                let options = HistogramOpts::new(name, help);
-                let options = if buckets.is_empty() { options } else { options.buckets(buckets.clone()) };
-                HistogramVec::new(options, &labels).map(Self::Histogram)
-            }
-        };
-        made.map_err(|error| CustomMetricError::Invalid("name", error.to_string()))
-    }
-
-    fn collector(&self, name: &str) -> Result<Box<dyn Collector>, CustomMetricError> {
-        let description = Desc::new(name.to_owned(), name.to_owned(), Vec::new(), HashMap::new());
-        let description =
-            description.map_err(|error| CustomMetricError::Invalid("name", error.to_string()))?;
-        Ok(Box::new(NamedCollector(description, self.clone())))
-    }
-
-    fn reset(&self) {
-        match self {
-            Self::Counter(values) => values.reset(),
-            Self::Gauge(values) => values.reset(),
-            Self::Histogram(values) => values.reset(),
+/// The names that a metric takes on the page, in the text format of Prometheus and in OpenMetrics.
+fn sample_names(metric: &CustomMetric) -> Vec<String> {
+    let (family, suffixes): (&str, &[&str]) = match metric.kind {
+        CustomMetricKind::Counter => {
+            (metric.name.strip_suffix("_total").unwrap_or(&metric.name), &["", "_total"])
         }
-    }
-
-    /// Records a value under these label values, in the order of the definition.
-    fn record(&self, labels: &[&str], value: f64) {
-        match self {
-            Self::Counter(values) => values.with_label_values(labels).inc_by(value),
-            Self::Gauge(values) => values.with_label_values(labels).set(value),
-            Self::Histogram(values) => values.with_label_values(labels).observe(value),
-        }
-    }
-}
-
-impl Collector for NamedCollector {
-    fn desc(&self) -> Vec<&Desc> {
-        vec![&self.0]
-    }
-
-    fn collect(&self) -> Vec<MetricFamily> {
-        match &self.1 {
-            MetricValues::Counter(values) => values.collect(),
-            MetricValues::Gauge(values) => values.collect(),
-            MetricValues::Histogram(values) => values.collect(),
-        }
-    }
-}
-
-impl DefinedMetric {
-    fn record(&mut self, labels: &BTreeMap<String, String>, value: f64) -> Result<(), CustomMetricError> {
-        let CustomMetric { kind, labels: names, .. } = &self.definition;
-        let wanted = || {
-            let text = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
-            CustomMetricError::Invalid("labels", format!("the labels of this metric are: {text}"))
-        };
-        if labels.len() != names.len() {
-            return Err(wanted());
-        }
-        let values = names.iter().map(|name| labels.get(name).map(String::as_str).ok_or_else(wanted));
-        let values = values.collect::<Result<Vec<&str>, _>>()?;
-        if values.iter().any(|value| value.len() > TEXT_BYTES_MAX) {
-            let text = format!("a value has at most {TEXT_BYTES_MAX} bytes");
-            return Err(CustomMetricError::Invalid("labels", text));
-        }
-        if *kind == CustomMetricKind::Counter && value < 0.0 {
-            return Err(CustomMetricError::Invalid("value", "a counter never decreases".to_owned()));
-        }
-        let series: Vec<String> = values.iter().map(|value| (*value).to_owned()).collect();
-        if self.series.len() >= SERIES_MAX && !self.series.contains(&series) {
-            return Err(CustomMetricError::Full("combinations of labels", SERIES_MAX));
-        }
-        self.series.insert(series);
-        self.values.record(&values, value);
-        Ok(())
-    }
-
-    fn reset(&mut self) {
-        self.series.clear();
-        self.values.reset();
-    }
+        CustomMetricKind::Gauge => (&metric.name, &[""]),
+        CustomMetricKind::Histogram => (&metric.name, &["", "_bucket", "_sum", "_count"]),
+    };
+    suffixes.iter().map(|suffix| format!("{family}{suffix}")).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::Metrics;
+    use crate::custom_series::SERIES_MAX;
 
     fn metric(kind: CustomMetricKind, name: &str) -> CustomMetric {
         let labels = vec!["shop".to_owned()];
@@ -260,6 +167,7 @@ mod tests {
         let histogram = || metric(CustomMetricKind::Histogram, "a");
         assert!(error(CustomMetric { buckets: vec![2.0, 1.0], ..histogram() }).contains("ascending"));
         assert!(error(CustomMetric { labels: vec!["le".into()], ..histogram() }).contains("reserved"));
+        assert!(error(CustomMetric { labels: vec!["a".into(); 2], ..counter("a") }).contains("differ"));
         crate::register::counter(metrics.registry(), "rate_limiter_denied_total", "Of another crate");
         assert_eq!(
             error(counter("rate_limiter_denied_total")),
@@ -276,5 +184,31 @@ mod tests {
         (0..SERIES_MAX).for_each(|shop| record(&[("shop", &shop.to_string())], 1.0).unwrap());
         assert!(matches!(record(&[("shop", "more")], 1.0), Err(CustomMetricError::Full(..))));
         record(&[("shop", "1")], 1.0).unwrap();
+    }
+
+    #[test]
+    fn label_values_that_read_the_same_together_are_different_series() {
+        let (metrics, names) = (Metrics::new(), ["shop", "item"].map(str::to_owned));
+        let orders =
+            CustomMetric { labels: names.to_vec(), ..metric(CustomMetricKind::Counter, "orders_total") };
+        metrics.custom().define(orders).unwrap();
+        for (values, count) in [(["1", "12"], 1.0), (["11", "2"], 100.0)] {
+            let labels = names.clone().into_iter().zip(values.map(str::to_owned)).collect();
+            metrics.custom().record("orders_total", &labels, count).unwrap();
+        }
+        let series =
+            "counter\norders_total{item=\"12\",shop=\"1\"} 1\norders_total{item=\"2\",shop=\"11\"} 100\n";
+        assert!(metrics.render().contains(series), "{}", metrics.render());
+    }
+
+    #[test]
+    fn a_name_that_another_metric_takes_on_the_page_is_refused() {
+        let metrics = Metrics::new();
+        let custom = metrics.custom();
+        custom.define(metric(CustomMetricKind::Counter, "orders_total")).unwrap();
+        custom.define(metric(CustomMetricKind::Histogram, "pay")).unwrap();
+        for (name, is_free) in [("orders", false), ("pay_count", false), ("orders_count", true)] {
+            assert_eq!(custom.define(metric(CustomMetricKind::Gauge, name)).is_ok(), is_free, "{name}");
+        }
     }
 }

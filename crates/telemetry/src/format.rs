@@ -164,8 +164,16 @@ struct Fields {
     extra: Map<String, Value>,
 }
 
+/// Longer texts are truncated. Clients choose some, and a line that is cut as a whole is no JSON.
+const TEXT_BYTES_MAX: usize = 8 * 1024;
+
 impl Fields {
-    fn add(&mut self, field: &Field, value: Value) {
+    fn add(&mut self, field: &Field, mut value: Value) {
+        if let Value::String(text) = &mut value
+            && text.len() > TEXT_BYTES_MAX
+        {
+            text.replace_range(text.floor_char_boundary(TEXT_BYTES_MAX).., "...");
+        }
         match (field.name(), value) {
             ("message", Value::String(text)) => self.message = text,
             ("request_id", Value::String(text)) => self.request_id = Some(text),

@@ -91,3 +91,10 @@ fn an_error_is_logged_with_its_causes() {
     let text = capture(LogFormat::Text, || warn!(error, "no backup was made"));
     assert!(text.contains("a file cannot be written: the disk is full"), "{text}");
 }
+
+#[test]
+fn a_long_text_is_truncated_and_the_fields_after_it_stay() {
+    let text = capture(LogFormat::Json, || info!(path = "ä".repeat(40_000), status = 404, "request"));
+    let line: Value = serde_json::from_str(&text).unwrap();
+    assert_eq!(line["extra"], serde_json::json!({ "path": "ä".repeat(4_096) + "...", "status": 404 }));
+}

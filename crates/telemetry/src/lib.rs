@@ -7,6 +7,7 @@
 mod call_metrics;
 mod custom_metric;
 mod custom_metrics;
+mod custom_series;
 mod error_chain;
 mod format;
 mod log_file;

@@ -106,7 +106,7 @@ test('keys leave as a file and come back', options, async () => {
 
 test('numbers that JavaScript would round keep their digits when a key is edited, exported and imported', options, async () => {
   const rpc = async (method, body) => (await fetch(`${server.http}/api/v1/rpc/${method}`, { method: 'POST', headers: { 'content-type': 'application/json' }, body })).text();
-  const value = (name) => `{"id":18446744073709551615,"name":"${name}","price":0.12345678901234567890123}`;
+  const value = (name) => `{"id":18446744073709551615,"name":"${name}","price":0.12345678901234567890123,"wei":1000000000000000000000}`;
   const isStored = async (name) => (await rpc('kv:get', '{"key":"exact:a"}')).includes(value(name));
   await rpc('kv:set', `{"key":"exact:a","value":${value('old')}}`);
   await page.view('keys?prefix=exact%3A&key=exact%3Aa');
@@ -118,6 +118,44 @@ test('numbers that JavaScript would round keep their digits when a key is edited
   await choose(() => page.press('Import'), { name: 'keys.ndjson', mimeType: 'application/x-ndjson', buffer: Buffer.from(text.replace('new', 'imported')) });
   await page.answer('Import');
   await until('the value is imported', () => isStored('imported'));
+});
+
+test('an import of more than a message is divided, and tells how far it has come', options, async () => {
+  const line = (key, length) => `${JSON.stringify({ key, value: 'x'.repeat(length) })}\n`;
+  const lines = [...Array.from({ length: 30 }, (_, at) => line(`long:${at}`, 50_000)), line('long:last', 2_000_000)];
+  await page.view('keys?prefix=long%3A');
+  await choose(() => page.press('Import'), { name: 'keys.ndjson', mimeType: 'application/x-ndjson', buffer: Buffer.from(lines.join('')) });
+  await page.answer('Import');
+  await page.said('30 keys imported, then');
+  assert.equal((await client.request('kv:get', { key: 'long:29' })).value.length, 50_000);
+});
+
+test('an edited text keeps its line ends', options, async () => {
+  await client.request('kv:set', { key: 'crlf:a', value: 'a\r\nb\r\n', encoding: 'utf8' });
+  await page.view('keys?prefix=crlf%3A&key=crlf%3Aa');
+  const editor = page.locator('main textarea');
+  await editor.fill(`${await editor.inputValue()}c`);
+  await page.press('Save');
+  await until('it is saved', async () => (await client.request('kv:get', { key: 'crlf:a' })).value === 'a\r\nb\r\nc');
+});
+
+test('a number of a million digits does not block the page, and a long value is truncated', options, async () => {
+  const body = `{"type":"digits","payload":1.${'0'.repeat(1_000_000)}1}`;
+  const answer = await fetch(`${server.http}/api/v1/rpc/jobs:enqueue`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
+  await page.view(`jobs/${(await answer.json()).data.id}`);
+  await page.locator('pre', { hasText: 'The rest is not shown' }).waitFor();
+});
+
+test('an API key that expires beyond all dates is listed', options, async () => {
+  const user = new Starling(server.url);
+  await user.connect();
+  const account = { username: 'mallory', password: 'a long password' };
+  await user.request('auth:register', account);
+  await user.request('auth:login', account);
+  await user.request('auth:createKey', { name: 'lasting', scopes: ['*'], ttlMs: 9e15 });
+  user.disconnect();
+  await page.view('accounts/mallory');
+  await page.locator('tr', { hasText: 'lasting' }).waitFor();
 });
 
 test('a universe has files', options, async () => {

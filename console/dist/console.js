@@ -1,5 +1,5 @@
 /* Helios console, MIT licence; with Preact and htm. Built from console/src by `make client`. */
-import{A as I,C as at,F as nt,G as k,M as rt,N as K,O as it,P as lt,R as T,S as ct,T as C,U as D,Y as B,Z as _,a as Q,b as n,c as v,d as Z,da as ut,e as J,f as O,fa as V,h as x,i as X,j as o,k as S,l as $,m as q,n as Y,o as tt,p as U,q as c,r as et,s as ot,t as st,y as g,z as M}from"./chunk.js";function $t({title:t,about:e,action:s,autocomplete:r,send:l,fields:u,children:f}){let[h,j]=v(null),[p,w]=v(!1);return n`<${C} title=${t} about=${e}>
+import{$ as _,A as g,B as M,C as I,E as at,H as nt,I as k,O as rt,P as K,Q as it,R as lt,T,U as ct,V as C,W as D,_ as B,a as Q,b as n,c as v,d as Z,e as J,f as O,fa as ut,h as x,ha as V,i as X,j as o,k as S,l as $,m as q,n as Y,o as tt,p as U,r as c,s as et,t as ot,u as st}from"./chunk.js";function $t({title:t,about:e,action:s,autocomplete:r,send:l,fields:u,children:f}){let[h,j]=v(null),[p,w]=v(!1);return n`<${C} title=${t} about=${e}>
     <form class="panel narrow" onSubmit=${async y=>{y.preventDefault();let{username:i,password:d,code:N}=y.target.elements;w(!0);try{await l(i.value,d.value,N?.value),ot("overview")}catch(Ct){j(Ct),w(!1)}}}>
       ${u}
       <${T} name="username" label=${o.account.name} autocomplete="username" />

@@ -46,8 +46,16 @@ export function nextZone() {
   localStorage.setItem(ZONE, zone.value);
 }
 
+const LAST_DAY = Date.UTC(9999, 11, 31);
+
+/** A date that can be shown. Clients choose some times, also beyond those that JavaScript has. */
+export const dateOf = (at) => new Date(at > LAST_DAY ? LAST_DAY : at);
+
 /** The time of day, and the date if it is another day. */
 export function clock(at, now = new Date()) {
-  const [[day, time], [today]] = [new Date(at), now].map((of) => new Date(of - (zone.value === 'utc' ? 0 : of.getTimezoneOffset() * 60_000)).toISOString().slice(0, 19).split('T'));
+  const [[day, time], [today]] = [dateOf(at), now].map((of) => new Date(of - (zone.value === 'utc' ? 0 : of.getTimezoneOffset() * 60_000)).toISOString().slice(0, 19).split('T'));
   return day === today ? time : `${day} ${time}`;
 }
+
+/** An edited text with the line ends of its original: a textarea turns CRLF into LF. */
+export const withLineEnds = (original, edited) => (/\r\n/.test(original) && !/(?<!\r)\n/.test(original) ? edited.replace(/\r?\n/g, '\r\n') : edited);

@@ -20,16 +20,27 @@ class ExactNumber extends Number {
   }
 }
 
-const significantDigits = (text) => text.replace(/e.*|\D/gi, '').replace(/^0+|0+$/g, '');
+const significantDigits = (text) => text.replace(/e.*|\D/gi, '').match(/[1-9](.*[1-9])?/)?.[0];
+
+/** Whether JavaScript would write another number, or an integer with an exponent. */
+const isChanged = (source, text) => source !== text && (/^-?[1-9]\d*$/.test(source) || significantDigits(source) !== significantDigits(text));
 
 /** Older browsers pass no `source`, and round. */
 function keepDigits(name, value, { source } = {}) {
-  const isRounded = typeof value === 'number' && source && significantDigits(source) !== significantDigits(String(value));
-  return isRounded ? new ExactNumber(source) : value;
+  return typeof value === 'number' && source && isChanged(source, String(value)) ? new ExactNumber(source) : value;
 }
 
 /** `JSON.parse` without rounding. `JSON.stringify` writes the same numbers. */
 export const parseJson = (text) => JSON.parse(text, keepDigits);
+
+/** The characters of a value that are shown. The layout of millions would block the page. */
+export const SHOWN_MAX = 200_000;
+
+/** JSON for people. It is not indented if that makes it too long: deep values grow a hundredfold. */
+export function formatJson(value) {
+  const text = JSON.stringify(value, null, 2) ?? 'null';
+  return text.length > SHOWN_MAX ? JSON.stringify(value) : text;
+}
 
 /** The JSON codec of the client, without rounding. */
 export const exactCodec = { ...json, decode: (frame) => json.decode(frame, keepDigits) };

@@ -3,7 +3,8 @@ import { html } from 'htm/preact';
 import { Fragment } from 'preact';
 import { useState } from 'preact/hooks';
 
-import { ago, clock, zone } from '../format.js';
+import { ago, clock, dateOf, zone } from '../format.js';
+import { SHOWN_MAX, formatJson } from '../json.js';
 import { to } from '../router.js';
 import { me } from '../server.js';
 import { texts } from '../texts.js';
@@ -74,7 +75,7 @@ export function Answer({ of, children }) {
 
 export const Time = ({ at }) => {
   if (at === null || at === undefined) return html`<span class="about">${texts.never}</span>`;
-  const time = new Date(at);
+  const time = dateOf(at);
   return html`<time datetime=${time.toISOString()} title=${`${clock(time)} (${time.toISOString()})`}>${zone.value === 'utc' ? clock(time) : ago(time.getTime())}</time>`;
 };
 
@@ -98,8 +99,8 @@ export const Copy = ({ text, label = texts.copy }) => html`
 
 /** A value as JSON, with a button that copies it. */
 export function Json({ value, label }) {
-  const text = typeof value === 'string' ? value : JSON.stringify(value, null, 2) ?? 'null';
-  return html`<div class="json"><pre tabindex="0" aria-label=${label ?? texts.value}>${text}</pre><${Copy} text=${text} /></div>`;
+  const text = typeof value === 'string' ? value : formatJson(value);
+  return html`<div class="json"><pre tabindex="0" aria-label=${label ?? texts.value}>${text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)}\n${texts.truncated}` : text}</pre><${Copy} text=${text} /></div>`;
 }
 
 /** Names and values. */

@@ -1,6 +1,7 @@
 // The audit log: who has changed what.
 import { html } from 'htm/preact';
 
+import { formatJson } from '../json.js';
 import { refine, route } from '../router.js';
 import { query as read, usePages } from '../server.js';
 import { texts } from '../texts.js';
@@ -11,7 +12,7 @@ const t = texts.audit;
 
 /** The change in short; all of it when one opens it. */
 const Change = ({ before, after }) => (before === null && after === null ? '' : html`<details><summary>${t.change}</summary>
-  <pre>${[before !== null && `- ${JSON.stringify(before, null, 2)}`, after !== null && `+ ${JSON.stringify(after, null, 2)}`].filter(Boolean).join('\n')}</pre></details>`);
+  <pre>${[before !== null && `- ${formatJson(before)}`, after !== null && `+ ${formatJson(after)}`].filter(Boolean).join('\n')}</pre></details>`);
 
 export function Audit() {
   const { user, action, target } = route.value.query;

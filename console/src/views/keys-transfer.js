@@ -7,8 +7,9 @@ import { download, pick } from '../ui/transfer.js';
 
 const t = texts.keys;
 
-/** Keys of one commit. */
+/** The keys of one commit, and their characters: it must fit into a message. */
 const TOGETHER = 100;
+const LENGTH_MAX = 200_000;
 
 /** Saves all keys below a prefix. Returns how many. */
 export async function exportKeys(prefix) {
@@ -41,14 +42,34 @@ export function parseKeys(text) {
   });
 }
 
+/** Divides operations into commits. A long one is alone in its commit. */
+function batches(operations) {
+  const all = [];
+  let length = Infinity;
+  for (const operation of operations) {
+    const own = JSON.stringify(operation).length;
+    if (length + own > LENGTH_MAX || all.at(-1).length === TOGETHER) {
+      all.push([]);
+      length = 0;
+    }
+    all.at(-1).push(operation);
+    length += own;
+  }
+  return all;
+}
+
 /** Writes the keys of a chosen file, after a question. Returns how many. */
 export async function importKeys() {
   const file = await pick('.ndjson,.jsonl,.json');
   if (!file) return false;
   const operations = parseKeys(await file.text());
   if (!(await confirmed(t.importTitle(operations.length, file.name), t.importText, t.import))) return false;
-  for (let at = 0; at < operations.length; at += TOGETHER) {
-    await call('kv:commit', { operations: operations.slice(at, at + TOGETHER) });
+  let written = 0;
+  for (const batch of batches(operations)) {
+    await call('kv:commit', { operations: batch }).catch((error) => {
+      throw written ? new Error(t.importFailed(written, error.message)) : error;
+    });
+    written += batch.length;
   }
-  return operations.length;
+  return written;
 }

@@ -4,8 +4,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 
 import { KeyValue } from '../../../client-js/src/kv.js';
 import { draftOf, keepDraft } from '../drafts.js';
-import { clock, duration, number } from '../format.js';
-import { parseJson } from '../json.js';
+import { clock, duration, number, withLineEnds } from '../format.js';
+import { formatJson, parseJson } from '../json.js';
 import { go, refine, route, to } from '../router.js';
 import { call, client, identity, query, usePages } from '../server.js';
 import { texts } from '../texts.js';
@@ -41,7 +41,7 @@ function useKey(key) {
 }
 
 const kind = ({ encoding }) => encoding ?? 'json';
-const shown = (entry) => (kind(entry) === 'json' ? JSON.stringify(entry.value, null, 2) : String(entry.value));
+const shown = (entry) => (kind(entry) === 'json' ? formatJson(entry.value) : String(entry.value));
 
 const create = (prefix) => fill({
   title: t.create,
@@ -68,7 +68,7 @@ function Editor({ name }) {
     keep(next);
   };
   const [saving, save] = useBusy(async () => {
-    const value = kind(entry) === 'json' ? parseJson(draft.text) : draft.text;
+    const value = kind(entry) === 'json' ? parseJson(draft.text) : withLineEnds(entry.value, draft.text);
     const { done } = await call('kv:set', { key: name, value, encoding: kind(entry), keepTtl: true, ifVersion: draft.version });
     if (!done) {
       reload();

@@ -1,7 +1,7 @@
 // The files of a universe: read, written and deleted beside its state.
 import { html } from 'htm/preact';
 
-import { bytes } from '../format.js';
+import { bytes, withLineEnds } from '../format.js';
 import { refine, route, to } from '../router.js';
 import { call, query, usePages, useQuery } from '../server.js';
 import { texts } from '../texts.js';
@@ -38,7 +38,7 @@ const edit = (universe, path = '', text = '') => fill({
   send: async (file) => {
     if (!path && await exists(universe, file.path)) throw new Error(texts.exists(file.path));
     if (path && (await call('universe:read', { universe, path })).text !== text) throw new Error(texts.outdated);
-    return call('universe:write', { universe, files: [file] });
+    return call('universe:write', { universe, files: [{ ...file, text: withLineEnds(text, file.text ?? '') }] });
   },
 });
 

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 
 import { draftOf, keepDraft } from '../drafts.js';
 import { bytes, number } from '../format.js';
-import { parseJson } from '../json.js';
+import { formatJson, parseJson } from '../json.js';
 import { go, refine, route, to } from '../router.js';
 import { call, query, usePages, useQuery } from '../server.js';
 import { texts } from '../texts.js';
@@ -69,7 +69,7 @@ function State({ id, state, operations, reload }) {
     edit(null);
     reload();
   };
-  return html`<label class="field">${t.state}<textarea class="code" rows="16" spellcheck="false" value=${draft ?? JSON.stringify(state, null, 2)} readonly=${saving} onInput=${(event) => edit(event.target.value)}></textarea></label>
+  return html`<label class="field">${t.state}<textarea class="code" rows="16" spellcheck="false" value=${draft ?? formatJson(state)} readonly=${saving} onInput=${(event) => edit(event.target.value)}></textarea></label>
     <div class="actions">${draft !== null && html`<button type="button" onClick=${discard}>${texts.discard}</button>`}
     <${Button} primary run=${save} done=${texts.saved} disabled=${draft === null}>${texts.save}<//></div>`;
 }

@@ -20,6 +20,7 @@ from . import compact, messages
 from .account import Account
 from .dialer import Dialer
 from .errors import ConnectionLost, HeliosError, RequestError, RequestTimeout
+from .handlers import run_handler
 from .messages import Message
 from .session import Session
 from .topics import Publication, Subscription, Subscriptions
@@ -501,11 +502,15 @@ class Starling:
             await self.call("services:provide", {"methods": [service], "concurrency": concurrency})
 
         # A new object each time, so that `withdraw` can tell it from a later one.
+        previous = self._methods.get(method)
         self._methods[method] = functools.partial(handler)
         try:
             await register()
         except BaseException:
-            del self._methods[method]
+            if previous is None:
+                self._methods.pop(method, None)
+            else:
+                self._methods[method] = previous
             raise
         if method in self._services:
             self.registrations.remove(self._services[method])
@@ -705,8 +710,8 @@ class Starling:
 
         try:
             trace = (request.get("traceparent"), request.get("tracestate"))
-            result = handler(request.get("payload"), Call(method, request_id, notify, request.get("peer"), *trace))
-            answer = messages.response(request_id, await result if inspect.isawaitable(result) else result)
+            call = Call(method, request_id, notify, request.get("peer"), *trace)
+            answer = messages.response(request_id, await run_handler(handler, request.get("payload"), call))
         except HeliosError as error:
             answer = messages.failure(request_id, error.code, error.message, error.details)
         except Exception:

@@ -1,7 +1,6 @@
 """A worker that runs background jobs."""
 
 import asyncio
-import inspect
 import logging
 import time
 from collections.abc import Callable
@@ -12,12 +11,16 @@ from typing import Any
 from . import messages
 from .client import OutdatedRegistration, Starling
 from .errors import RETRYABLE, HeliosError
+from .handlers import run_handler
 
 log = logging.getLogger("helios")
 
 # Errors of the server that are no failure of the job, and the seconds until the next attempt.
 TEMPORARY = RETRYABLE | {"REQUEST_INTERRUPTED"}
 RETRY_DELAY = 0.5
+
+REASON_MAX = 4096
+"""The characters of an error that are sent. The server keeps fewer."""
 
 RELEASE_TIMEOUT = 5.0
 """How long a worker that stops waits for the server to take its unfinished jobs back, in seconds."""
@@ -91,10 +94,12 @@ class Worker:
             while self._stop_requests:
                 self._stop_requests.pop().cancel()
                 self._knows_all_leases = False
-        self._client.on("jobs:leases")(self._lease)
-        self._client.on("jobs:lost")(self._lost)
-        self._client.on("jobs:ended")(self._ended)
-        self._client.registrations.append(self._register_again)
+        # An earlier start may have failed, or been cancelled.
+        if self._register_again not in self._client.registrations:
+            self._client.on("jobs:leases")(self._lease)
+            self._client.on("jobs:lost")(self._lost)
+            self._client.on("jobs:ended")(self._ended)
+            self._client.registrations.append(self._register_again)
         await self._register_first()
 
     async def stop(self, grace: float = 30.0) -> None:
@@ -182,8 +187,7 @@ class Worker:
         try:
             # The loss of a replayed lease may follow in the replay.
             await self._client.caught_up.wait()
-            result = self._handlers[job.type](leased.get("payload"), job)
-            result = await result if inspect.isawaitable(result) else result
+            result = await run_handler(self._handlers[job.type], leased.get("payload"), job)
             # The work is done, and must not be done again. The queue recognizes a repeat by its lease.
             await self._insist("jobs:ack", lease | {"result": result, "effects": job.effects})
         except asyncio.CancelledError:
@@ -213,7 +217,9 @@ class Worker:
             await asyncio.sleep(RETRY_DELAY)
 
     async def _reject(self, lease: dict[str, Any], error: Exception) -> None:
-        failure = {"reason": str(error) or type(error).__name__, "permanent": getattr(error, "permanent", False)}
+        # A lone surrogate, as in the name of a file, cannot be sent; nor can a text beyond the size of a message.
+        reason = str(error)[:REASON_MAX].encode(errors="replace").decode()
+        failure = {"reason": reason or type(error).__name__, "permanent": getattr(error, "permanent", False)}
         try:
             await self._insist("jobs:nack", lease | failure)
         except HeliosError as problem:

@@ -247,6 +247,56 @@ class OutageTest(unittest.IsolatedAsyncioTestCase):
         services = (await client.request("services:list"))["services"]
         self.assertEqual([service["name"] for service in services if service["providers"]], ["a:kept"])
 
+    async def test_a_refused_serve_leaves_the_method_as_it_was(self) -> None:
+        _, proxy = await self.start("serve", **ADMIN)
+        client = await self.client(proxy.url)
+        await client.login("root", "root password")
+        await client.serve("a:kept", lambda payload, call: 1)
+        with self.assertRaises(HeliosError):
+            await client.serve("a:kept", lambda payload, call: 2, timeoutMs=0)
+        self.assertEqual(await client.request("a:kept"), 1)
+
+    async def test_each_failure_of_a_handler_is_reported(self) -> None:
+        async def cancelled(*_: object) -> None:
+            future = asyncio.get_running_loop().create_future()
+            future.cancel()
+            await future
+
+        def raises(text: str) -> Callable[..., None]:
+            def handler(*_: object) -> None:
+                raise ValueError(text)
+
+            return handler
+
+        _, proxy = await self.start("serve", **ADMIN)
+        client = await self.client(proxy.url)
+        await client.login("root", "root password")
+        handlers = {"cancelled": cancelled, "surrogate": raises("caf\udce9"), "long": raises("x" * 2_000_000)}
+        await Worker(client, handlers).start()
+        await client.serve("a:cancelled", cancelled)
+        with self.assertLogs("helios", "ERROR"):
+            for kind in handlers:
+                job = await client.request("jobs:enqueue", {"type": kind, "maxAttempts": 1})
+
+                async def has_failed(job_id: str = job["id"]) -> bool:
+                    return (await client.request("jobs:get", {"id": job_id}))["status"] == "DLQ"
+
+                await until(f"{kind} has failed", has_failed)
+            with self.assertRaises(HeliosError) as failure:
+                await client.request("a:cancelled")
+        self.assertEqual(failure.exception.code, "METHOD_ERROR")
+
+    async def test_a_worker_that_was_started_twice_is_stopped_once(self) -> None:
+        _, proxy = await self.start("serve", **ADMIN)
+        client = await self.client(proxy.url)
+        worker = Worker(client, {"a": lambda payload, job: 1})
+        with self.assertRaises(HeliosError):
+            await worker.start()
+        await client.login("root", "root password")
+        await worker.start()
+        await worker.stop()
+        self.assertEqual(client.registrations, [])
+
     async def test_a_cancelled_connect_in_a_with_statement_stops_the_client(self) -> None:
         client = Starling(f"ws://127.0.0.1:{NOBODY}/ws", **FAST)
         with self.assertRaises(TimeoutError):

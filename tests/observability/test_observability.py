@@ -216,7 +216,8 @@ class Live(unittest.TestCase):
         bucket = 'helios_request_duration_seconds_bucket{endpoint="kv:set"}'
         found = self.stack.ask("query_exemplars", query=bucket, start=now - 600, end=now)
         trace = found[0]["exemplars"][0]["labels"]["trace_id"]
-        self.assertIn(trace, (self.stack.data / "traces.jsonl").read_text())
+        # Spans are exported once a second, so Prometheus may know of one first.
+        until(f"the trace {trace} is exported", lambda: trace in (self.stack.data / "traces.jsonl").read_text())
 
     def test_alerts_name_metrics_that_exist(self):
         text = (DEPLOY / RULES[1]).read_text()

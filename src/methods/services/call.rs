@@ -1,5 +1,6 @@
 //! One call of a method that clients provide.
 
+use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -38,15 +39,17 @@ pub(super) async fn run(
     let (mut tried, mut may_have_run) = (Vec::new(), false);
     let bytes = payload.as_ref().map_or(0, Payload::len);
     while tried.len() < ATTEMPTS_MAX {
-        let slot =
+        let mut slot =
             match ctx.unless_draining(free_slot(&service, &method, &ctx, &tried, bytes)).await.flatten() {
                 Ok(slot) => slot,
                 Err(_) if may_have_run => break,
                 Err(error) => return Err(error),
             };
-        let provider = &slot.provider;
+        let provider = &Arc::clone(&slot.provider);
         let observer = TimeoutObserver { provider, ctx: &ctx };
-        let answer = call(&method, provider, &ctx, payload.clone()).await;
+        let mut calling = pin!(call(&method, provider, &ctx, payload.clone()));
+        // Its first poll writes it.
+        let answer = poll_fn(|cx| (calling.as_mut().poll(cx), slot.end_reservation()).0).await;
         drop(observer);
         match answer {
             // It may be a long poll, and the caller loses nothing by asking again.

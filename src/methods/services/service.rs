@@ -13,6 +13,10 @@ use crate::api::{ProvidedMethod, ProviderStatus};
 use base::StarlingId;
 use session::dispatch::Starling;
 
+/// Larger calls are written to a provider one after the other: several threads would each find room
+/// in its outbox, and overflow it together.
+const SMALL_BYTES_MAX: usize = 16 << 10;
+
 /// A method that clients provide.
 #[derive(Default, Debug)]
 pub(super) struct Service {
@@ -36,6 +40,8 @@ pub(super) struct Provider {
     permission: Option<String>,
     /// Whether its last call has timed out. Others are preferred then.
     pub(super) hung: AtomicBool,
+    /// Whether a large call has a slot, and is not in its outbox yet.
+    is_reserved: AtomicBool,
     concurrency: usize,
     /// Calls that it works on. Registrations of one session share the number.
     running: Arc<AtomicUsize>,
@@ -46,6 +52,7 @@ pub(super) struct Provider {
 pub(super) struct ProviderSlot {
     service: Arc<Service>,
     pub(super) provider: Arc<Provider>,
+    has_reserved: bool,
 }
 
 /// Why a call gets no slot now.
@@ -64,6 +71,11 @@ pub(super) enum Unavailable {
 impl Provider {
     fn may_provide(&self) -> bool {
         self.permission.as_ref().is_none_or(|it| self.starling.principal().has_permission(it))
+    }
+
+    fn has_room(&self, bytes: usize) -> bool {
+        (bytes <= SMALL_BYTES_MAX || !self.is_reserved.load(Ordering::Acquire))
+            && self.starling.has_spare_room(bytes)
     }
 
     fn running(&self) -> usize {
@@ -116,7 +128,15 @@ impl Service {
         let running = before.map(|index| Arc::clone(&providers.remove(index).running));
         let running = running.unwrap_or_default();
         let (starling, method, hung) = (starling.clone(), self.method(), AtomicBool::new(false));
-        providers.push(Arc::new(Provider { starling, method, permission, hung, concurrency, running }));
+        providers.push(Arc::new(Provider {
+            starling,
+            method,
+            permission,
+            hung,
+            is_reserved: AtomicBool::new(false),
+            concurrency,
+            running,
+        }));
         self.stop_expecting();
         drop(providers);
         self.changed.notify_waiters();
@@ -147,9 +167,11 @@ impl Service {
             |it: &Provider| it.starling.is_behind_stopping_node() && it.starling.id() != caller;
         let is_usable =
             |it: &Provider| is_eligible(it) && !is_on_stopping_node(it) && it.starling.is_connected();
-        if let Some(best) = least_busy(&providers, |it| is_usable(it) && it.starling.has_spare_room(bytes)) {
+        if let Some(best) = least_busy(&providers, |it| is_usable(it) && it.has_room(bytes)) {
             best.running.fetch_add(1, Ordering::Relaxed);
-            return Ok(ProviderSlot { service: Arc::clone(self), provider: Arc::clone(best) });
+            let has_reserved = bytes > SMALL_BYTES_MAX;
+            best.is_reserved.fetch_or(has_reserved, Ordering::Relaxed);
+            return Ok(ProviderSlot { service: Arc::clone(self), provider: Arc::clone(best), has_reserved });
         }
         let any = |is: &dyn Fn(&Provider) -> bool| providers.iter().any(|it| is(it));
         let expected_until = *self.expected_until.lock();
@@ -191,8 +213,19 @@ fn least_busy(providers: &[Arc<Provider>], is_usable: impl Fn(&Provider) -> bool
     best
 }
 
+impl ProviderSlot {
+    /// Lets the next large call go, once this one is in the outbox.
+    pub(super) fn end_reservation(&mut self) {
+        if std::mem::take(&mut self.has_reserved) {
+            self.provider.is_reserved.store(false, Ordering::Release);
+            self.service.changed.notify_one();
+        }
+    }
+}
+
 impl Drop for ProviderSlot {
     fn drop(&mut self) {
+        self.end_reservation();
         self.provider.running.fetch_sub(1, Ordering::Relaxed);
         self.service.changed.notify_one();
     }

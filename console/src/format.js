@@ -58,4 +58,4 @@ export function clock(at, now = new Date()) {
 }
 
 /** An edited text with the line ends of its original: a textarea turns CRLF into LF. */
-export const withLineEnds = (original, edited) => (/\r\n/.test(original) && !/(?<!\r)\n/.test(original) ? edited.replace(/\r?\n/g, '\r\n') : edited);
+export const withLineEnds = (original, edited) => (/\r\n/.test(original) && !/(^|[^\r])\n/.test(original) ? edited.replace(/\r?\n/g, '\r\n') : edited);

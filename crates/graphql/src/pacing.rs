@@ -24,8 +24,8 @@ const PAUSE: Duration = Duration::from_millis(1);
 /// would reach it together, and all fail.
 const BUILDING_MAX: usize = 2;
 
-/// A queue that does not move for so long is passed: a socket whose client does not read is not
-/// polled, and keeps its turns.
+/// After so long without progress in its queue, a response goes on without a turn. The responses of
+/// a client that does not read are not polled, and keep theirs.
 const STALL: Duration = Duration::from_millis(500);
 
 /// The queue of each network that has large responses.
@@ -34,7 +34,7 @@ pub(crate) struct ResponseQueues(Mutex<HashMap<ClientNetwork, Weak<ResponseQueue
 
 pub(crate) struct ResponseQueue {
     turns: Arc<Semaphore>,
-    /// The slices that its responses have begun.
+    /// Counts the pauses of its responses, which shows their progress.
     slices: AtomicUsize,
 }
 
@@ -72,7 +72,7 @@ pub(crate) struct Pacing {
     fields: AtomicUsize,
     /// One field pauses, and the others queue here, so that a pause does not wake all of them.
     pause: futures_util::lock::Mutex<()>,
-    /// Each of these fields holds a clone.
+    /// Counts the paused fields: each holds a clone.
     paused: Arc<()>,
     queue: OnceLock<Arc<ResponseQueue>>,
     turn: Mutex<Option<OwnedSemaphorePermit>>,

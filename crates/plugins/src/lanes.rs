@@ -23,7 +23,7 @@ pub(crate) struct CallLane {
 /// The lanes for one size of commands.
 #[derive(Debug)]
 pub(crate) struct LanePair {
-    /// A report that fails must not suspend them.
+    /// Apart from events and reports, whose failures must not suspend decisions.
     pub(crate) decisions: CallLane,
     pub(crate) others: CallLane,
 }

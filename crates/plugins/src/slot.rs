@@ -24,7 +24,7 @@ const REQUESTS_MAX: usize = 2;
 /// Events that may wait for a plugin. Further ones are dropped and counted.
 const EVENTS_MAX: usize = 1_024;
 
-/// The same for the bytes of the commands in them. A larger one may wait alone.
+/// The bytes of commands in the events that wait. A larger command may wait alone.
 const EVENT_BYTES_MAX: usize = 64 << 20;
 
 /// An event, and its share of [`EVENT_BYTES_MAX`].

@@ -18,8 +18,8 @@ pub(super) const SERIES_MAX: usize = 1_000;
 #[derive(Clone, Debug)]
 pub(super) struct DefinedMetric {
     pub(super) definition: Arc<CustomMetric>,
-    /// By its name alone. The registry remembers labels and help texts for ever, and would refuse
-    /// other ones after a removal.
+    /// It is registered by its name alone: the registry remembers labels and help texts for ever,
+    /// and would refuse other ones after a removal.
     registered_as: Desc,
     /// By their label values, in the order of the definition.
     series: Arc<Mutex<HashMap<Vec<String>, TimeSeries>>>,

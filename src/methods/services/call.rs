@@ -48,7 +48,7 @@ pub(super) async fn run(
         let provider = &Arc::clone(&slot.provider);
         let observer = TimeoutObserver { provider, ctx: &ctx };
         let mut calling = pin!(call(&method, provider, &ctx, payload.clone()));
-        // Its first poll writes it.
+        // The first poll puts the call into the outbox of the provider.
         let answer = poll_fn(|cx| (calling.as_mut().poll(cx), slot.end_reservation()).0).await;
         drop(observer);
         match answer {
@@ -118,7 +118,7 @@ async fn free_slot(
 ) -> Result<ProviderSlot, MethodError> {
     let busy = || MethodError::from(ErrorCode::MethodBusy);
     let (mut waiting, mut disconnected_since) = (None, None);
-    // It keeps its place among the callers until it is notified.
+    // Kept across iterations, so that the call keeps its place among the callers.
     let mut changed = pin!(service.changed.notified());
     loop {
         if waiting.as_ref().is_some_and(WaitingCall::has_turn) {

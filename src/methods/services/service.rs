@@ -34,7 +34,7 @@ pub(super) struct Service {
 #[derive(Debug)]
 pub(super) struct Provider {
     pub(super) starling: Starling,
-    /// The method as it has described it.
+    /// The description that this provider has registered.
     method: Arc<ProvidedMethod>,
     /// What its owner needs at each call: the identity of a session may change.
     permission: Option<String>,

@@ -20,7 +20,7 @@ pub(super) struct WaitingCalls(Mutex<Callers>);
 #[derive(Default, Debug)]
 struct Callers {
     total: usize,
-    /// The number of calls of each, and the turn that one of them has.
+    /// For each caller: the number of its calls, and the turn that one of them has.
     by_key: HashMap<String, (usize, Arc<Turn<()>>)>,
 }
 

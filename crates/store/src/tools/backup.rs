@@ -177,7 +177,7 @@ pub fn restore_backup(from: &Path, to: &Path) -> Result<Backup, ToolError> {
 /// what the restored store has, and the files of the backup.
 ///
 /// # Errors
-/// If the backup is damaged, its log begins later or passes the time twice, or a file cannot be
+/// If the backup is damaged, the target is not in its log exactly once, or a file cannot be
 /// read or written. Then the incomplete copy is deleted.
 pub fn restore_backup_until(
     from: &Path,

@@ -48,7 +48,7 @@ pub(super) fn at(
     until: RecoveryTarget,
 ) -> Result<StoreState, ToolError> {
     let mut state = first_state(directory, manifest, until)?;
-    // The last commit before the target that follows one after it.
+    // `again` is the last commit within the target after the clock has passed it and was set back.
     let (mut over, mut again) = (false, None);
     for first in &manifest.segments {
         let path = log::segment_path(directory, *first);

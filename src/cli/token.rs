@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Context;
 use clap::{Args, Subcommand};
 
-use super::offline_store;
+use super::offline_store::{self, OfflineStore};
 use super::server::{AccessArgs, ServerArgs};
 use super::typed::{TypedCalls, print_json, time};
 use crate::api::{self, TokenKeys};
@@ -108,8 +108,8 @@ async fn keys(target: Target, action: Action) -> anyhow::Result<TokenKeys> {
         }
         return Ok(peer.call(api::TOKEN_KEYS.without_params()).await?);
     }
-    let (config, store) = offline_store::open(target.config, target.data_dir)?;
-    let ring = KeyRing::open(&store, &config.tokens).await?;
+    let OfflineStore { config, store } = &offline_store::open(target.config, target.data_dir)?;
+    let ring = KeyRing::open(store, &config.tokens).await?;
     match action {
         Action::List => {}
         Action::Rotate => drop(ring.rotate().await?),

@@ -169,6 +169,17 @@ fn an_administrator_is_made_before_the_first_start_and_the_log_is_verified_after
     assert!(String::from_utf8_lossy(&nowhere.stderr).contains("there is no data directory"));
 }
 
+#[test]
+fn offline_commands_do_not_succeed_in_a_directory_without_a_store() {
+    let directory = tempfile::tempdir().unwrap();
+    for command in [&["audit", "verify"][..], &["token", "key", "revoke"]] {
+        let output = run(&[command, &["--data-dir", directory.path().to_str().unwrap()]].concat(), &[], "");
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && error.contains("there is no store here"), "{error}");
+    }
+    assert_eq!(std::fs::read_dir(&directory).unwrap().count(), 0);
+}
+
 /// Sends lines to the port of the store and reads what comes back.
 async fn port(stream: &mut tokio::net::TcpStream, command: &str) -> String {
     stream.write_all(format!("{command}\r\n").as_bytes()).await.unwrap();

@@ -333,8 +333,8 @@ async fn tokens_are_in_no_log_whatever_the_level() {
     assert!(!log.lock().contains(signature), "a token is in the log");
 }
 
-#[test]
-fn keys_are_listed_and_replaced_from_the_shell() {
+#[tokio::test]
+async fn keys_are_listed_and_replaced_from_the_shell() {
     let directory = tempfile::tempdir().unwrap();
     let dir = directory.path().to_str().unwrap();
     let run = |arguments: &[&str]| {
@@ -349,6 +349,7 @@ fn keys_are_listed_and_replaced_from_the_shell() {
         assert_eq!(code, Some(0), "{text}");
         serde_json::from_str::<Value>(&text).unwrap()["keys"].take()
     };
+    Server::start(directory.path()).stop().await;
     let first = list();
     assert_eq!((first.as_array().unwrap().len(), &first[0]["signs"]), (1, &json!(true)));
     let (code, text) = run(&["token", "key", "rotate", "--data-dir", dir]);

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
 
-use super::super::offline_store;
+use super::super::offline_store::{self, OfflineStore};
 use super::password;
 use accounts::{Accounts, AuditCaller, KeyRing};
 use store::tools::make_data_dir;
@@ -42,12 +42,12 @@ pub(in crate::cli) fn run(args: AdminArgs) -> anyhow::Result<ExitCode> {
         let made = make_data_dir(Path::new(directory));
         made.with_context(|| format!("cannot create {directory}"))?;
     }
-    let (config, store) = offline_store::open(config, data_dir)?;
+    let OfflineStore { config, store } = &offline_store::open_or_create(config, data_dir)?;
     let password = password("Password")?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
-        let ring = KeyRing::open(&store, &config.tokens).await?;
-        let accounts = Accounts::open(&store, &ring, &config.auth).await?;
+        let ring = KeyRing::open(store, &config.tokens).await?;
+        let accounts = Accounts::open(store, &ring, &config.auth).await?;
         let made = accounts.ensure_admin(&AuditCaller::cli(), &name, &password).await?;
         store.close().await.context("the store was not closed cleanly")?;
         ensure!(made, "there is a user {name} already");

@@ -72,7 +72,7 @@ pub(in crate::cli) fn run(args: AuditArgs) -> anyhow::Result<ExitCode> {
             args.server.call(api::AUDIT_VERIFY.without_params())?
         }
         Command::Verify { data_dir, config } => {
-            let (_, store) = offline_store::open(config, data_dir)?;
+            let store = &offline_store::open(config, data_dir)?.store;
             verify_audit(&store.view(), &store.archive()).into()
         }
     };

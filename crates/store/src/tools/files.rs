@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use super::super::disk::{self, RealDisk, private};
 use super::super::disk_space::NEARLY_FULL_BYTES;
-use super::super::{Store, snapshot};
+use super::super::{Store, manifest, snapshot};
 use super::ToolError;
 use super::staging::is_staging;
 
@@ -33,6 +33,17 @@ pub fn check_empty(directory: &Path) -> Result<(), ToolError> {
     match files_of(directory)?.is_empty() {
         true => Ok(()),
         false => Err(ToolError::invalid(directory, "the directory is not empty")),
+    }
+}
+
+/// Checks that a directory has a store.
+///
+/// # Errors
+/// If it has no manifest, or cannot be read.
+pub fn require_store(directory: &Path) -> Result<(), ToolError> {
+    match directory.join(manifest::NAME).try_exists().map_err(ToolError::io(directory, "read"))? {
+        true => Ok(()),
+        false => Err(ToolError::invalid(directory, "there is no store here")),
     }
 }
 

@@ -21,7 +21,7 @@ pub use backup::{
     verify_backup,
 };
 pub use check::{CheckReport, DamageReport, FileReport, check};
-pub use files::{check_empty, check_reserve};
+pub use files::{check_empty, check_reserve, require_store};
 pub use listing::{ListedBackup, list_backups};
 pub use repair::{Repair, repair};
 pub use staging::BackupStaging;

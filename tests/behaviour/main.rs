@@ -19,6 +19,7 @@ mod api;
 mod atlas_bombs;
 mod atlas_doors;
 mod atlas_eviction;
+mod atlas_lag;
 mod atlas_lines;
 mod atlas_pipelines;
 mod atlas_port;

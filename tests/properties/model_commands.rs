@@ -121,7 +121,9 @@ impl ModelCommand {
             Self::SetIfAbsent(key, value) => set(key, value, Condition::IfAbsent, Expiry::Never),
             Self::SetKeep(key, value) => set(key, value, Condition::Always, Expiry::Keep),
             Self::Delete(key) => Command::delete(key.as_slice()),
-            Self::Expire(key, at) => Command::Expire { key: shared(key), at: *at },
+            Self::Expire(key, at) => {
+                Command::Expire { key: shared(key), expiry: at.map_or(Expiry::Never, Expiry::At) }
+            }
             Self::Increment(key, by) => Command::Increment { key: shared(key), by: *by, json: false },
             Self::Append(key, tail) => Command::Append { key: shared(key), tail: tail.clone() },
             Self::SetRange(key, offset, bytes) => {

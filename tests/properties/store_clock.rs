@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use helios::base::Clock;
-use helios::store::{Command, Condition, Expiry, Store, StoreDeps, StoreOptions, Value};
+use helios::store::{Command, Condition, Expiry, ReadOp, Store, StoreDeps, StoreOptions, StoreWork, Value};
 use helios::testing::MemoryDisk;
 
 const START_MS: u64 = 1_800_000_000_000;
@@ -66,4 +66,21 @@ async fn a_clock_that_is_a_moment_behind_is_waited_for() {
     set_for(&store, "c", HOUR_MS).await;
     assert!(!there(&store, "a"));
     assert_eq!(store.view().now_ms(), START_MS + 500);
+}
+
+#[tokio::test]
+async fn a_batch_deletes_as_many_expired_keys_as_it_adds() {
+    let clock = Clock::manual(START_MS);
+    let store = open(&MemoryDisk::new(1), &clock);
+    let set = |number: u32| {
+        let (key, value) = (number.to_be_bytes().into(), Value::bytes([]));
+        StoreWork::One(Command::Set { key, value, condition: Condition::Always, expiry: Expiry::After(1) })
+    };
+    let mut work: Vec<StoreWork> = (0..5_000).map(set).collect();
+    work.push(StoreWork::One(Command::Read(ReadOp::new(move |_| {
+        clock.advance_ms(1);
+        Vec::new()
+    }))));
+    store.run_all(work).await.unwrap();
+    assert_eq!(store.atlas_metrics().expired_keys.get(), 5_000);
 }

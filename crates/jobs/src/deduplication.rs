@@ -32,7 +32,8 @@ impl JobStep<'_> {
                 _ if job.dedup_release => self.remove(key),
                 Expiry::At(at) if at < until => {
                     job.dedup_until = Some(until);
-                    self.commands.push(Command::Expire { key: key.into_bytes().into(), at: Some(at) });
+                    self.commands
+                        .push(Command::Expire { key: key.into_bytes().into(), expiry: Expiry::At(at) });
                 }
                 _ => {}
             }

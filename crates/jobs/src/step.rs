@@ -158,8 +158,7 @@ impl<'a> JobStep<'a> {
         let expiry = self.expiry(&job);
         self.put(keys::job(job.id), written(&job), expiry);
         if job.payload.is_none() && (job.status.is_finished() || kind == EventKind::Retried) {
-            let at = if let Expiry::At(at) = expiry { Some(at) } else { None };
-            self.commands.push(Command::Expire { key: keys::payload(job.id).into_bytes().into(), at });
+            self.commands.push(Command::Expire { key: keys::payload(job.id).into_bytes().into(), expiry });
         }
         if job.status == Status::Pending {
             self.add_to_share(&job);

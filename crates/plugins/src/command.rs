@@ -44,18 +44,18 @@ impl CommandKey {
 
     /// What a command does to its key; `None` if it has none.
     pub fn of(command: &Command, now_ms: u64) -> Option<Self> {
-        let until = |at: u64| Some(at.saturating_sub(now_ms));
+        let until = |expiry: &Expiry| expiry.time(now_ms).map(|at| at.saturating_sub(now_ms));
         let named = |key: &[u8]| Self::named(key);
         Some(match command {
             Command::Set { key, value, expiry, .. } => {
-                let ttl_ms = if let Expiry::At(at) = expiry { until(*at) } else { None };
+                let ttl_ms = until(expiry);
                 Self { value: Some(value.clone()), ttl_ms, persists: ttl_ms.is_none(), ..named(key) }
             }
             Command::Append { key, tail: bytes } | Command::SetRange { key, bytes, .. } => {
                 Self { value: Some(Value::bytes(bytes.as_slice())), ..named(key) }
             }
-            Command::Expire { key, at } => {
-                Self { ttl_ms: at.and_then(until), persists: at.is_none(), ..named(key) }
+            Command::Expire { key, expiry } => {
+                Self { ttl_ms: until(expiry), persists: *expiry == Expiry::Never, ..named(key) }
             }
             Command::Delete { key, .. } | Command::Increment { key, .. } => named(key),
             Command::AppendToList { .. }

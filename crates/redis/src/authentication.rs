@@ -4,6 +4,7 @@ use subtle::ConstantTimeEq;
 
 use super::batch::ResponseBatch;
 use super::client::client_name;
+use super::commands::CommandKind;
 use super::login::AccountLogin;
 use super::request::Args;
 use super::session::RedisSession;
@@ -116,4 +117,10 @@ impl RedisSession {
             (self.authenticated, self.login, self.subscriptions) = (false, None, None);
         }
     }
+}
+
+/// Whether a command is allowed before authentication.
+pub(super) fn is_allowed_before_auth(kind: CommandKind) -> bool {
+    use super::commands::SessionCommand as Command;
+    matches!(kind, CommandKind::Session(Command::Auth | Command::Hello | Command::Quit | Command::Reset))
 }

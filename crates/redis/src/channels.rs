@@ -180,6 +180,11 @@ impl Inbox {
         self.closing.cancel();
     }
 
+    /// The number of its messages.
+    pub(super) fn len(&self) -> usize {
+        self.waiting.lock().messages.len()
+    }
+
     /// The size of its messages.
     pub(super) fn waiting_bytes(&self) -> usize {
         self.waiting.lock().bytes

@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::batch::ResponseBatch;
-use super::commands::{COMMANDS, CommandKind};
+use super::commands::COMMANDS;
 use super::eviction::UNCOUNTED_BYTES;
 use super::pending_logins::PendingLogin;
 use super::port::PortState;
@@ -198,6 +198,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         self.has_read_ahead = false;
         self.port.memory.wait_for_evictions().await;
         while more && !self.session.closing && !self.batch.is_full() {
+            if !self.session.finish_unsubscribe(&mut self.batch) {
+                break;
+            }
             if request.is_multiple_of(REQUESTS_PER_CLOCK_READ) && slice.is_used() {
                 // A port that closes does not wait long for the rest of an expensive pipeline.
                 self.session.closing = self.closing.is_cancelled() && !self.port.drain.is_running();
@@ -208,6 +211,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
                 }
                 slice.yield_if_used().await;
             }
+            let was_authenticated = self.session.authenticated;
             more = match self.protocol() {
                 Some(Protocol::Redis) => self.request().await,
                 Some(Protocol::Lines) => self.line().await,
@@ -221,6 +225,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
             };
             if self.session.authenticated {
                 self.pending_login = None;
+            } else if was_authenticated {
+                // After RESET, the client has the whole time for its next login.
+                self.began = Instant::now();
             }
             *request += 1;
         }
@@ -237,7 +244,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
     /// Adds the messages that wait to the responses: a subscriber's pipeline may never pause.
     fn add_messages(&mut self) {
         self.session.recheck_permission();
-        if let Some(all) = &self.session.subscriptions {
+        if let Some(all) = &mut self.session.subscriptions {
             all.write_messages(&mut self.batch.answers);
         }
     }
@@ -307,10 +314,4 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
     pub(super) fn refused(&self, reason: &str) {
         self.port.store.atlas_metrics().connections_refused.with_label_values(&[reason]).inc();
     }
-}
-
-/// Whether a command is allowed before authentication.
-pub(super) fn is_allowed_before_auth(kind: CommandKind) -> bool {
-    use super::commands::SessionCommand as Command;
-    matches!(kind, CommandKind::Session(Command::Auth | Command::Hello | Command::Quit | Command::Reset))
 }

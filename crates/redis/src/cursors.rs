@@ -30,16 +30,22 @@ impl Default for Cursors {
 
 #[derive(Debug, Default)]
 struct Known {
-    keys: HashMap<u64, Vec<u8>, RandomState>,
+    /// The revision that a scan has read, and its key.
+    keys: HashMap<u64, (u64, Vec<u8>), RandomState>,
     /// Oldest first.
     order: VecDeque<u64>,
 }
 
 impl Cursors {
-    /// Remembers the key behind a cursor.
-    pub(super) fn put(&self, cursor: u64, key: Vec<u8>) {
+    /// Remembers the key behind a cursor, unless a scan of a later version has put its own. A
+    /// transaction reads its own changes under the revision before them.
+    pub(super) fn put(&self, cursor: u64, revision: u64, key: Vec<u8>) {
         let mut known = self.known.lock();
-        if known.keys.insert(cursor, key).is_none() {
+        let is_later = |(at, other): &(u64, Vec<u8>)| *at > revision || (*at == revision && *other < key);
+        if known.keys.get(&cursor).is_some_and(is_later) {
+            return;
+        }
+        if known.keys.insert(cursor, (revision, key)).is_none() {
             known.order.push_back(cursor);
         }
         if known.order.len() > CURSORS_MAX
@@ -51,6 +57,22 @@ impl Cursors {
 
     /// The key behind a cursor, if it is remembered.
     pub(super) fn get(&self, cursor: u64) -> Option<Vec<u8>> {
-        self.known.lock().keys.get(&cursor).cloned()
+        self.known.lock().keys.get(&cursor).map(|(_, key)| key.clone())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_scan_of_an_earlier_version_does_not_move_a_cursor_ahead() {
+        let cursors = Cursors::default();
+        for (revision, key) in [(7, "k5"), (7, "k9"), (6, "k9")] {
+            cursors.put(1, revision, key.into());
+            assert_eq!(cursors.get(1).unwrap(), b"k5");
+        }
+        cursors.put(1, 8, "k2".into());
+        assert_eq!(cursors.get(1).unwrap(), b"k2");
     }
 }

@@ -151,7 +151,7 @@ fn plan(cmd: &str, line: JsonLine, session: &RedisSession) -> Result<Planned, St
     let commit = |commit| Ok(Planned::Work(StoreWork::Commit(commit), LineOutcomeFormat::Revision));
     match cmd {
         "SET" | "DEL" | "EXPIRE" => {
-            let (command, format) = change(cmd, &line, now, keyspace)?;
+            let (command, format) = change(cmd, &line, keyspace)?;
             match line.id {
                 None => one(command, format),
                 Some(_) => commit(line.once(vec![command], now)?),
@@ -163,7 +163,7 @@ fn plan(cmd: &str, line: JsonLine, session: &RedisSession) -> Result<Planned, St
                     return Err(format!("ops[{index}]: an id belongs to the whole request"));
                 }
                 let cmd = op.cmd.as_deref().unwrap_or("SET");
-                change(cmd, op, now, keyspace)
+                change(cmd, op, keyspace)
                     .map(|(command, _)| command)
                     .map_err(|text| format!("ops[{index}]: {text}"))
             });
@@ -225,11 +225,13 @@ pub(super) fn key(line: &JsonLine, keyspace: Keyspace) -> Result<Key, String> {
 pub(super) fn change(
     cmd: &str,
     line: &JsonLine,
-    now: u64,
     keyspace: Keyspace,
 ) -> Result<(Command, LineOutcomeFormat), String> {
     let key = key(line, keyspace)?;
-    let ends = |ttl: i64| now.saturating_add(u64::try_from(ttl).unwrap_or(0).saturating_mul(1_000));
+    let expiry = match u64::try_from(line.ttl) {
+        Ok(seconds @ 1..) => Expiry::After(seconds.saturating_mul(1_000)),
+        _ => Expiry::Never,
+    };
     match cmd {
         "SET" if line.ttl < 0 => Err("ttl must not be negative".to_owned()),
         "SET" => {
@@ -247,14 +249,10 @@ pub(super) fn change(
                 }
                 Some(other) => return Err(format!("unknown enc {other:?}: write utf8, b64 or json")),
             };
-            let expiry = if line.ttl == 0 { Expiry::Never } else { Expiry::At(ends(line.ttl)) };
             Ok((Command::Set { key, value, condition: Condition::Always, expiry }, LineOutcomeFormat::Ok))
         }
         "DEL" => Ok((Command::delete(key), LineOutcomeFormat::Count("deleted"))),
-        "EXPIRE" => {
-            let at = (line.ttl > 0).then(|| ends(line.ttl));
-            Ok((Command::Expire { key, at }, LineOutcomeFormat::Count("updated")))
-        }
+        "EXPIRE" => Ok((Command::Expire { key, expiry }, LineOutcomeFormat::Count("updated"))),
         other => Err(format!("{other:?} cannot be part of a commit")),
     }
 }

@@ -1,5 +1,6 @@
 //! Keyspace notifications: changes of keys, as messages on channels.
 
+use std::collections::VecDeque;
 use std::fmt;
 
 use parking_lot::Mutex;
@@ -82,30 +83,58 @@ impl fmt::Display for KeyspaceEvents {
 /// The changes to publish. [`PortState::publish_changes`] does it.
 #[derive(Default, Debug)]
 pub(super) struct Notifications {
-    events: Mutex<KeyspaceEvents>,
-    /// New events that are not published yet, with their watch.
-    next: Mutex<Option<(KeyspaceEvents, Option<Watch>)>>,
-    changed: Notify,
+    schedule: Mutex<EventSchedule>,
+    started: Notify,
+}
+
+/// The events over time. A watch lags behind the store, so it stays while they change.
+#[derive(Default, Debug)]
+struct EventSchedule {
+    /// The events, each with the revision after which it applies. Empty while there is no watch.
+    periods: VecDeque<(u64, KeyspaceEvents)>,
+    /// What was set last.
+    latest: KeyspaceEvents,
+    /// A watch that the publishing task has not taken yet.
+    new_watch: Option<Watch>,
 }
 
 impl Notifications {
     pub(super) fn events(&self) -> KeyspaceEvents {
-        *self.events.lock()
+        self.schedule.lock().latest
     }
 
     /// Publishes these events, beginning with the next change.
     pub(super) fn set(&self, events: KeyspaceEvents, store: &Store) {
-        let watch = if events.is_off() { None } else { store.watch(b"", None).ok() };
-        *self.next.lock() = Some((events, watch));
-        *self.events.lock() = events;
-        self.changed.notify_one();
+        let (mut schedule, revision) = (self.schedule.lock(), store.view().revision());
+        schedule.latest = events;
+        if schedule.periods.is_empty() {
+            if events.is_off() {
+                return;
+            }
+            schedule.new_watch = store.watch(b"", None).ok();
+            self.started.notify_one();
+        }
+        schedule.periods.pop_back_if(|(after, _)| *after == revision);
+        schedule.periods.push_back((revision, events));
+    }
+
+    /// The events of the next commit of the watch. `None` if no more are wanted: the watch ends.
+    fn events_of(&self, revision: u64) -> Option<KeyspaceEvents> {
+        let periods = &mut self.schedule.lock().periods;
+        while periods.get(1).is_some_and(|(after, _)| *after < revision) {
+            periods.pop_front();
+        }
+        if periods.len() == 1 && periods[0].1.is_off() {
+            periods.clear();
+        }
+        periods.front().map(|(_, events)| *events)
     }
 }
 
 impl PortState {
     /// Publishes changes whenever that is wanted, until the port closes.
     pub(super) async fn publish_changes(&self, closing: &CancellationToken) {
-        let (mut watch, mut events) = (None::<Watch>, KeyspaceEvents::default());
+        let mut watch = None::<Watch>;
         loop {
             let change = async {
                 match &mut watch {
@@ -116,6 +145,10 @@ impl PortState {
             tokio::select! {
                 change = change => match change {
                     Ok(commit) => {
+                        let Some(events) = self.notifications.events_of(commit.revision) else {
+                            watch = None;
+                            continue;
+                        };
                         for change in &commit.changes {
                             self.publish_change(change, events);
                             // Other connections of this thread go on meanwhile.
@@ -130,11 +163,8 @@ impl PortState {
                         watch = resumed.or_else(|_| self.store.watch(b"", None)).ok();
                     }
                 },
-                () = self.notifications.changed.notified() => {
-                    // After two changes there may be nothing left.
-                    if let Some(next) = self.notifications.next.lock().take() {
-                        (events, watch) = next;
-                    }
+                () = self.notifications.started.notified() => {
+                    watch = self.notifications.schedule.lock().new_watch.take();
                 }
                 () = closing.cancelled() => return,
             }

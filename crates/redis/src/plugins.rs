@@ -113,7 +113,7 @@ type ShownLine = (String, bool, Vec<CommandKey>);
 fn shown(line: &JsonLine, now: u64, keyspace: Keyspace) -> Vec<ShownLine> {
     let cmd = line.cmd.as_deref().unwrap_or_default();
     let written = |cmd: &str, op: &JsonLine| {
-        let (command, _) = change(cmd, op, now, keyspace).ok()?;
+        let (command, _) = change(cmd, op, keyspace).ok()?;
         Some((cmd.to_owned(), true, CommandKey::of(&command, now).into_iter().collect()))
     };
     match cmd {

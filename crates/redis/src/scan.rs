@@ -72,7 +72,7 @@ pub(super) fn page<'a>(context: &ReadContext<'a>, cursor: u64, prefix: &[u8], co
     if next != 0
         && let Some((key, _)) = view.from_rank(rank).next()
     {
-        context.port.cursors.put(next, key.to_vec());
+        context.port.cursors.put(next, view.revision(), key.to_vec());
     }
     ScanPage { keys, next }
 }

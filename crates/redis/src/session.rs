@@ -8,15 +8,15 @@ use parking_lot::MutexGuard;
 use tokio_util::sync::CancellationToken;
 
 use super::answer::ResponseBuffer;
+use super::authentication::is_allowed_before_auth;
 use super::batch::ResponseBatch;
 use super::client_list::{ClientActivity, Listed};
 use super::commands::{self, COMMANDS, CommandKind, SessionCommand, config, introspection};
-use super::connection::is_allowed_before_auth;
 use super::http;
 use super::login::AccountLogin;
 use super::port::PortState;
 use super::request::{Args, OwnedArgs};
-use super::subscriptions::ChannelSubscriptions;
+use super::subscriptions::{ChannelSubscriptions, PendingUnsubscribe};
 use super::transaction::QueuedTransaction;
 use store::{Check, Keyspace, Store, is_reserved};
 
@@ -35,6 +35,7 @@ pub(super) struct RedisSession {
     pub(super) address: SocketAddr,
     listed: Listed,
     pub(super) subscriptions: Option<Box<ChannelSubscriptions>>,
+    pub(super) unsubscribe: Option<Box<PendingUnsubscribe>>,
     pub(super) authenticated: bool,
     /// The account of the client, if it has authenticated with one.
     pub(super) login: Option<AccountLogin>,
@@ -65,6 +66,7 @@ impl RedisSession {
             address,
             listed: Listed::new(port, id, address, closing),
             subscriptions: None,
+            unsubscribe: None,
             closing: false,
             speaks_redis: false,
             transaction: None,

@@ -29,12 +29,23 @@ pub(super) struct ChannelSubscriptions {
     pub(super) inbox: Arc<Inbox>,
     channels: BTreeSet<Arc<[u8]>>,
     patterns: BTreeSet<Arc<[u8]>>,
+    /// How many messages are written before a [`PendingUnsubscribe`] is confirmed.
+    backlog: usize,
+}
+
+/// An UNSUBSCRIBE or PUNSUBSCRIBE that is not confirmed yet.
+#[derive(Debug)]
+pub(super) struct PendingUnsubscribe {
+    command: usize,
+    verb: String,
+    kind: Subscribed,
+    names: Vec<Arc<[u8]>>,
 }
 
 impl ChannelSubscriptions {
     pub(super) fn new(port: Arc<PortState>, client: u64, closing: CancellationToken) -> Self {
         let (channels, patterns) = (BTreeSet::new(), BTreeSet::new());
-        Self { port, client, inbox: Arc::new(Inbox::new(closing)), channels, patterns }
+        Self { port, client, inbox: Arc::new(Inbox::new(closing)), channels, patterns, backlog: 0 }
     }
 
     /// How many there are.
@@ -66,9 +77,14 @@ impl ChannelSubscriptions {
         }
     }
 
-    fn remove(&mut self, kind: Subscribed, name: &[u8]) {
-        if self.names(kind).remove(name) {
-            self.port.channels.unsubscribe(kind, name, self.client);
+    /// Ends the deliveries to these subscriptions. The messages that wait are still written: their
+    /// publishers were told that they have a receiver.
+    fn stop_deliveries(&mut self, kind: Subscribed, names: &[Arc<[u8]>]) {
+        for name in names {
+            if self.names(kind).contains(name) {
+                self.port.channels.unsubscribe(kind, name, self.client);
+                self.backlog = self.inbox.len();
+            }
         }
     }
 
@@ -76,9 +92,12 @@ impl ChannelSubscriptions {
     ///
     /// Writing copies messages that subscribers share. So one call writes only this client's share
     /// of half the memory limit, and at least one message.
-    pub(super) fn write_messages(&self, to: &mut ResponseBuffer) {
+    pub(super) fn write_messages(&mut self, to: &mut ResponseBuffer) {
         let share = self.port.memory.limit / 2 / self.port.clients.load(Ordering::Relaxed).max(1);
-        for (pattern, message) in self.inbox.take(share.max(UNCOUNTED_BYTES)) {
+        let messages = self.inbox.take(share.max(UNCOUNTED_BYTES));
+        // An inbox that has overflowed is empty.
+        self.backlog = self.backlog.saturating_sub(messages.len()).min(self.inbox.len());
+        for (pattern, message) in messages {
             let is_wanted = match &pattern {
                 Some(pattern) => self.patterns.contains(pattern),
                 None => self.channels.contains(&*message.channel),
@@ -157,21 +176,39 @@ impl RedisSession {
             names = all.names(kind).iter().cloned().collect();
         }
         let verb = String::from_utf8_lossy(args.get(0)).to_lowercase();
-        batch.answer(command, |to| {
-            if names.is_empty() {
-                confirm(to, &verb, None, all.len());
-            }
-            for name in &names {
-                match begins {
-                    true => all.add(kind, name),
-                    false => all.remove(kind, name),
+        if begins {
+            return batch.answer(command, |to| {
+                for name in &names {
+                    all.add(kind, name);
+                    confirm(to, &verb, Some(name), all.len());
                 }
-                confirm(to, &verb, Some(name), all.len());
+            });
+        }
+        all.stop_deliveries(kind, &names);
+        self.unsubscribe = Some(Box::new(PendingUnsubscribe { command, verb, kind, names }));
+        self.finish_unsubscribe(batch);
+    }
+
+    /// Confirms an UNSUBSCRIBE once the messages before it are written. Returns `false` until then:
+    /// the next request has to wait.
+    pub(super) fn finish_unsubscribe(&mut self, batch: &mut ResponseBatch) -> bool {
+        if self.subscriptions.as_ref().is_some_and(|all| all.backlog > 0) {
+            return false;
+        }
+        let Some(pending) = self.unsubscribe.take() else { return true };
+        let PendingUnsubscribe { command, verb, kind, names } = *pending;
+        // They end at once if their client loses its access.
+        let all = &mut self.subscriptions;
+        batch.answer(command, |to| {
+            for name in names.iter().map(Some).chain(names.is_empty().then_some(None)) {
+                if let (Some(all), Some(name)) = (all.as_mut(), name) {
+                    all.names(kind).remove(name);
+                }
+                confirm(to, &verb, name.map(|name| &**name), all.as_ref().map_or(0, |all| all.len()));
             }
         });
-        if all.len() == 0 {
-            self.subscriptions = None;
-        }
+        all.take_if(|all| all.len() == 0);
+        true
     }
 }
 

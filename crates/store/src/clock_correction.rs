@@ -20,7 +20,7 @@ impl StoreWriter {
             return;
         }
         while let Some(committed) = self.engine.sweep(known_ms, SWEEP_KEYS_MAX) {
-            self.shared.atlas.expired_keys.inc_by(committed.changes.len() as u64);
+            events::committed(&self.shared.atlas, &committed);
             log::encode(&committed, &mut self.buffer);
             self.commits.push(committed);
             if self.buffer.len() >= BATCH_BYTES_MAX

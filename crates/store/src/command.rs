@@ -31,8 +31,8 @@ pub enum Command {
     Expire {
         /// The key.
         key: Key,
-        /// When it expires, in milliseconds since the Unix epoch; `None` is never.
-        at: Option<u64>,
+        /// When it expires.
+        expiry: Expiry,
     },
     /// Adds to an integer; a missing key counts as 0. Returns [`super::CommandOutcome::Number`].
     Increment {
@@ -113,7 +113,7 @@ pub enum Condition {
     IfVersion(u64),
 }
 
-/// The expiry time of a key that is set.
+/// The expiry time of a key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Expiry {
     /// Never.
@@ -123,6 +123,21 @@ pub enum Expiry {
     Keep,
     /// At this time, in milliseconds since the Unix epoch.
     At(u64),
+    /// So many milliseconds after the command is executed: a time to live (TTL). Unlike a time that
+    /// the caller has computed, it cannot pass while the command waits in the queue.
+    After(u64),
+}
+
+impl Expiry {
+    /// The time that it names, for a command that is executed at `now_ms`. Both are in milliseconds
+    /// since the Unix epoch.
+    pub fn time(self, now_ms: u64) -> Option<u64> {
+        match self {
+            Self::Never | Self::Keep => None,
+            Self::At(at) => Some(at),
+            Self::After(ms) => Some(now_ms.saturating_add(ms)),
+        }
+    }
 }
 
 /// A precondition of a commit.
@@ -181,7 +196,7 @@ impl Command {
                 Self::Set { key: key.clone(), value: value.clone(), condition: *condition, expiry: *expiry }
             }
             Self::Delete { key, condition } => Self::Delete { key: key.clone(), condition: *condition },
-            Self::Expire { key, at } => Self::Expire { key: key.clone(), at: *at },
+            Self::Expire { key, expiry } => Self::Expire { key: key.clone(), expiry: *expiry },
             Self::Increment { key, by, json } => Self::Increment { key: key.clone(), by: *by, json: *json },
             Self::Append { key, tail } => Self::Append { key: key.clone(), tail: tail.clone() },
             Self::SetRange { key, offset, bytes } => {

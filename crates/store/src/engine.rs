@@ -14,9 +14,6 @@ use super::value::{Key, StoreEntry, Value};
 /// The most commands in one commit.
 pub(super) const COMMIT_COMMANDS_MAX: usize = 100_000;
 
-/// The latest expiry time of a key, in milliseconds since the Unix epoch: some 140 million years.
-const EXPIRY_MAX: u64 = i64::MAX as u64 / 2;
-
 /// The next version of the state while commits are applied to it.
 #[derive(Debug)]
 pub(super) struct CommandEngine {
@@ -30,11 +27,21 @@ pub(super) struct CommandEngine {
     deletion_bytes: usize,
     /// The entries before these changes, while the commit can still be rolled back.
     undo: Option<UndoLog>,
+    /// How many expiry times were set since the last sweeps.
+    pub(super) expiries_set: usize,
 }
 
 impl CommandEngine {
     pub(super) fn new(state: StoreState, limits: StoreLimits) -> Self {
-        Self { state, limits, pending: Vec::new(), pending_bytes: 0, deletion_bytes: 0, undo: None }
+        Self {
+            state,
+            limits,
+            pending: Vec::new(),
+            pending_bytes: 0,
+            deletion_bytes: 0,
+            undo: None,
+            expiries_set: 0,
+        }
     }
 
     /// Executes a request at a given time. Returns its result, and the commit if anything changed.
@@ -173,7 +180,7 @@ impl CommandEngine {
                 self.limits.check_deletion(&self.state, self.deletion_bytes)?;
                 Ok(self.delete(key, condition, found))
             }
-            Command::Expire { key, at: ends } => Ok(self.expire(key, ends, found, at)),
+            Command::Expire { key, expiry } => Ok(self.expire(key, expiry, found, at)),
             Command::Increment { key, by, json } => self.increment(key, by, json, found),
             Command::Append { key, tail } => Ok(self.append(key, tail, found)),
             Command::SetRange { key, offset, bytes } => Ok(self.set_range(key, offset, &bytes, found)),
@@ -230,6 +237,11 @@ impl CommandEngine {
             undo.note_key(&key, found.existing.clone());
         }
         self.state.replace(&key, entry, found.existing.as_ref());
+        if found.existing.is_some() && !found.alive {
+            // No sweep will find it any more, and watches wait for its expiry.
+            self.push(Change::Delete { key: key.clone(), expired: true });
+        }
+        self.expiries_set += usize::from(expires_at != 0);
         self.push(Change::Put { key, value, expires_at });
     }
 
@@ -254,17 +266,11 @@ impl CommandEngine {
                 previous: found.entry(),
             };
         }
-        let expires_at = match expiry {
-            Expiry::Never => 0,
-            Expiry::Keep => found.expires_at(),
-            Expiry::At(ends) if ends <= at => {
-                // The new value has expired already.
-                if found.alive {
-                    self.change(Change::Delete { key, expired: true });
-                }
-                return CommandOutcome::Written { done: true, version: 0, previous: found.entry() };
+        let Some(expires_at) = found.expires_at_with(expiry, at) else {
+            if found.alive {
+                self.change(Change::Delete { key, expired: true });
             }
-            Expiry::At(ends) => ends.min(EXPIRY_MAX),
+            return CommandOutcome::Written { done: true, version: 0, previous: found.entry() };
         };
         self.put(key, value, expires_at, &found);
         CommandOutcome::Written { done: true, version: self.next(), previous: found.entry() }
@@ -286,17 +292,17 @@ impl CommandEngine {
         CommandOutcome::Written { done, version, previous: found.entry() }
     }
 
-    fn expire(&mut self, key: Key, ends: Option<u64>, found: KeyLookup, at: u64) -> CommandOutcome {
+    fn expire(&mut self, key: Key, expiry: Expiry, found: KeyLookup, at: u64) -> CommandOutcome {
         if !found.alive {
             return CommandOutcome::Written { done: false, version: 0, previous: None };
         }
-        let expires_at = match ends {
-            Some(ends) if ends <= at => return self.delete(key, Condition::Always, found),
-            ends => ends.map_or(0, |ends| ends.min(EXPIRY_MAX)),
+        let Some(expires_at) = found.expires_at_with(expiry, at) else {
+            return self.delete(key, Condition::Always, found);
         };
         let mut version = found.version();
         if expires_at != found.expires_at() {
             version = self.next();
+            self.expiries_set += usize::from(expires_at != 0);
             self.change(Change::Expire { key, expires_at });
         }
         CommandOutcome::Written { done: true, version, previous: found.entry() }

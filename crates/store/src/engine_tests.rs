@@ -122,6 +122,19 @@ fn sweep_deletes_expired_keys_in_order_of_expiry() {
     assert_eq!(deleted(engine.sweep(1_500, 1)), None);
 }
 
+fn set_expiring(key: &str, expiry: Expiry) -> Command {
+    let (key, value) = (key.as_bytes().into(), Value::bytes(&b"0"[..]));
+    Command::Set { key, value, condition: Condition::Always, expiry }
+}
+
+#[test]
+fn a_key_that_is_written_before_its_sweep_has_expired_first() {
+    let mut engine = engine();
+    run(&mut engine, set_expiring("a", Expiry::After(5)), NOW).unwrap();
+    let changes = engine.apply(StoreWork::One(set("a", "1")), NOW + 5).1.unwrap().changes;
+    assert!(matches!(changes[..], [Change::Delete { expired: true, .. }, Change::Put { .. }]));
+}
+
 #[test]
 fn what_a_commit_has_read_does_not_count_as_a_large_deletion() {
     let mut engine = engine();
@@ -242,7 +255,10 @@ fn a_refused_commit_is_rolled_back_completely() {
             match pick(if round % 10 == 0 { 9 } else { 8 }) {
                 0 | 1 => Command::Set { key, value, condition: Condition::Always, expiry },
                 2 => Command::delete(key),
-                3 => Command::Expire { key, at: (pick(2) == 0).then(|| NOW + pick(100)) },
+                3 => Command::Expire {
+                    key,
+                    expiry: if pick(2) == 0 { Expiry::At(NOW + pick(100)) } else { Expiry::Never },
+                },
                 4 => Command::Append { key, tail: b"7".to_vec() },
                 5 => Command::AppendToList {
                     counter: b"n"[..].into(),
@@ -296,7 +312,7 @@ fn only_small_writes_of_the_server_take_the_room_of_a_snapshot() {
         engine.limits.disk_free = Some(free_mib << 20);
         run(&mut engine, command, NOW).is_ok()
     };
-    let expire = || Command::Expire { key: b"a"[..].into(), at: Some(2 * NOW) };
+    let expire = || Command::Expire { key: b"a"[..].into(), expiry: Expiry::At(2 * NOW) };
     assert!(!fits(set("b", "1"), 31) && fits(set("a", "2"), 31) && fits(expire(), 31));
     assert!(!fits(set("b", &large), 34), "its record may be longer");
     assert!(!fits(set("a", "3"), 15) && !fits(expire(), 15) && fits(set("job:1", "result"), 15));

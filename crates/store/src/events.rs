@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tracing::{error, info, warn};
 
+use super::change::{Change, CommitRecord};
 use super::metrics::AtlasMetrics;
 use super::outcome::{CommandError, CommitOutcome, WorkResult};
 use super::recovery::RecoveredStore;
@@ -72,6 +73,14 @@ pub(super) fn rotation_failed(reason: &str) {
 }
 
 /// A request was executed. Counts the commands that a limit has refused.
+pub(super) fn committed(metrics: &AtlasMetrics, commit: &CommitRecord) {
+    let expired =
+        commit.changes.iter().filter(|it| matches!(it, Change::Delete { expired: true, .. })).count();
+    if expired > 0 {
+        metrics.expired_keys.inc_by(expired as u64);
+    }
+}
+
 pub(super) fn refused(metrics: &AtlasMetrics, done: &WorkResult) {
     match done {
         WorkResult::One(Err(refusal)) | WorkResult::Commit(CommitOutcome::Refused { refusal, .. }) => {

@@ -1,7 +1,11 @@
 //! The lookup of a command's key.
 
+use super::command::Expiry;
 use super::outcome::CommandError;
 use super::value::StoreEntry;
+
+/// The latest expiry time of a key, in milliseconds since the Unix epoch: some 140 million years.
+const EXPIRY_MAX: u64 = i64::MAX as u64 / 2;
 
 /// The entry of a command's key.
 pub(super) struct KeyLookup {
@@ -25,6 +29,16 @@ impl KeyLookup {
 
     pub(super) fn expires_at(&self) -> u64 {
         self.alive().map_or(0, |entry| entry.expires_at)
+    }
+
+    /// The expiry time that a command at `now_ms` gives the key; 0 is never. `None` if it has
+    /// passed.
+    pub(super) fn expires_at_with(&self, expiry: Expiry, now_ms: u64) -> Option<u64> {
+        match expiry.time(now_ms) {
+            Some(ends) => (ends > now_ms).then_some(ends.min(EXPIRY_MAX)),
+            None if expiry == Expiry::Keep => Some(self.expires_at()),
+            None => Some(0),
+        }
     }
 }
 

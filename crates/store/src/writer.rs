@@ -37,6 +37,12 @@ pub(super) const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
 /// Time between maintenance runs.
 pub(super) const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Returns how many sweeps a batch may have: enough to delete more keys than were given an expiry
+/// time since the last call. With fewer, sustained writes would fill the store with expired keys.
+pub(super) fn take_sweeps(engine: &mut CommandEngine) -> usize {
+    1 + mem::take(&mut engine.expiries_set) / SWEEP_KEYS_MAX
+}
+
 type Answer = (ReplyTo, Vec<WorkResult>);
 type CloseAnswer = oneshot::Sender<Result<(), StoreError>>;
 
@@ -122,7 +128,6 @@ impl StoreWriter {
                 WriterMessage::Close { answer } => closing.push(answer),
             }
         }
-        self.stall_for_snapshot();
         self.sweep();
         self.commit();
         closing
@@ -180,18 +185,24 @@ impl StoreWriter {
     }
 
     fn sweep(&mut self) {
-        let now_ms = self.shared.clock.now_ms();
-        if self.engine.state.overdue(now_ms).next().is_none() || self.shared.health.get().check().is_err() {
-            return;
-        }
-        if let Some(committed) = self.engine.sweep(now_ms, SWEEP_KEYS_MAX) {
-            self.shared.atlas.expired_keys.inc_by(committed.changes.len() as u64);
+        for _ in 0..take_sweeps(&mut self.engine) {
+            self.stall_for_snapshot();
+            if self.shared.health.get().check().is_err() {
+                return;
+            }
+            let Some(committed) = self.engine.sweep(self.shared.clock.now_ms(), SWEEP_KEYS_MAX) else {
+                return;
+            };
             self.add(committed);
+            if self.buffer.len() >= BATCH_BYTES_MAX {
+                self.commit();
+            }
         }
     }
 
     /// Adds a commit to the batch.
     fn add(&mut self, committed: CommitRecord) {
+        events::committed(&self.shared.atlas, &committed);
         let before = self.buffer.len();
         log::encode(&committed, &mut self.buffer);
         self.engine.limits.note_written(self.buffer.len() - before);

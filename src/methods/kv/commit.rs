@@ -16,7 +16,7 @@ use ::jobs::{Enqueued, PendingTransaction};
 use identity::Principal;
 use plugins::{Plugins, StoreCommand};
 use session::dispatch::{Context, MethodError};
-use store::{AtomicCommit, Check, Command, CommitOutcome, Condition};
+use store::{AtomicCommit, Check, Command, CommitOutcome, Condition, Expiry};
 
 impl KvOperation {
     /// Returns an error if the operation is not allowed in this commit.
@@ -79,11 +79,11 @@ impl KvOperation {
         now_ms: u64,
     ) -> Result<PlannedCommand, OperationError> {
         let command = match self {
-            Self::Set(set) => set.command(now_ms).map_err(OperationError::Value)?,
+            Self::Set(set) => set.command().map_err(OperationError::Value)?,
             Self::Delete(delete) => delete.command(),
             Self::Increment(increment) => increment.command(),
             Self::Expire(KvExpire { key, ttl_ms }) => {
-                Command::Expire { key: stored(&key), at: ttl_ms.map(|ms| now_ms.saturating_add(ms)) }
+                Command::Expire { key: stored(&key), expiry: ttl_ms.map_or(Expiry::Never, Expiry::After) }
             }
             Self::Emit(KvEmit { key, value }) => {
                 let data = Encoding::Json.read(&value).map_err(OperationError::Value)?;

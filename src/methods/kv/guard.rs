@@ -3,7 +3,7 @@
 use plugins::{CommandKey, Plugins, StoreCommand};
 use protocol::ErrorCode;
 use session::dispatch::{Context, MethodError};
-use store::Command;
+use store::{Command, Expiry};
 
 /// The name of a command in the Redis protocol; `None` for what does not change a key of the
 /// application.
@@ -12,8 +12,8 @@ fn name(command: &Command) -> Option<&'static str> {
         Command::Set { .. } => Some("SET"),
         Command::Delete { .. } => Some("DEL"),
         Command::Increment { .. } => Some("INCRBY"),
-        Command::Expire { at: Some(_), .. } => Some("PEXPIREAT"),
-        Command::Expire { at: None, .. } => Some("PERSIST"),
+        Command::Expire { expiry: Expiry::Never, .. } => Some("PERSIST"),
+        Command::Expire { .. } => Some("PEXPIREAT"),
         _ => None,
     }
 }

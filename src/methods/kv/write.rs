@@ -15,12 +15,12 @@ impl KvSetParams {
         &self.key
     }
 
-    pub(super) fn command(self, now_ms: u64) -> Result<Command, String> {
+    pub(super) fn command(self) -> Result<Command, String> {
         let value = self.encoding.read(&self.value).map_err(|text| format!("/value: {text}"))?;
         let expiry = match (self.ttl_ms, self.keep_ttl) {
             (Some(_), true) => return Err("/keepTtl: cannot be combined with ttlMs".to_owned()),
             (Some(0), _) => return Err("/ttlMs: must be more than 0".to_owned()),
-            (Some(ms), false) => Expiry::At(now_ms.saturating_add(ms)),
+            (Some(ms), false) => Expiry::After(ms),
             (None, true) => Expiry::Keep,
             (None, false) => Expiry::Never,
         };
@@ -38,7 +38,7 @@ impl KvSetParams {
 pub(super) async fn set(ctx: Context, deps: KvDeps, params: KvSetParams) -> Result<KvWritten, MethodError> {
     deps.check(&ctx, params.key(), KeyAction::Write)?;
     let target = deps.get(&ctx, params.universe.as_deref(), WRITE)?;
-    let command = params.command(target.now_ms()).map_err(|text| MethodError::invalid([text]))?;
+    let command = params.command().map_err(|text| MethodError::invalid([text]))?;
     let (done, version) = written(&deps.run(&ctx, &target, command).await?);
     Ok(KvWritten { done, version })
 }

@@ -3,7 +3,7 @@
 use super::super::answer::ResponseBuffer;
 use super::super::request::Args;
 use super::{PlannedWork, ReadContext, Render, integer, update};
-use store::Command;
+use store::{Command, Expiry};
 
 pub(super) fn ttl(context: &ReadContext<'_>, args: Args<'_>, to: &mut ResponseBuffer) {
     // As in Redis, rounded to the nearest second, so that a fresh TTL of 10 reads 10.
@@ -53,17 +53,15 @@ fn end(args: Args<'_>, now: u64, factor: i64, absolute: bool) -> Result<PlannedW
     let condition = ExpiryCondition::parse(args)?;
     let name = String::from_utf8_lossy(args.get(0)).to_lowercase();
     let ms = integer(args.get(2))?.checked_mul(factor);
-    let at = ms.and_then(|ms| if absolute { Some(ms) } else { from_now(ms, now) });
-    let at = at.ok_or_else(|| invalid_time(&name))?;
-    // A time before the epoch has expired, like any other in the past.
-    let at = u64::try_from(at).unwrap_or(0);
-    let expire = move |args: Args<'_>| Command::Expire { key: args.get(1).into(), at: Some(at) };
+    let expiry = ms.and_then(|ms| expiry_of(ms, absolute, now)).ok_or_else(|| invalid_time(&name))?;
+    let expire = move |args: Args<'_>| Command::Expire { key: args.get(1).into(), expiry };
     if condition == ExpiryCondition::default() {
         return Ok(PlannedWork::one(expire(args), Render::Count));
     }
     let planned = update(args, move |view, args, to| {
         let current = view.get(args.get(1)).map(|entry| entry.expires_at);
-        let holds = current.is_some_and(|current| condition.holds(current, at));
+        let new = expiry.time(view.now_ms());
+        let holds = current.zip(new).is_some_and(|(current, new)| condition.holds(current, new));
         to.integer(i64::from(holds));
         if holds { vec![expire(args)] } else { Vec::new() }
     });
@@ -114,26 +112,27 @@ impl ExpiryCondition {
 }
 
 pub(super) fn persist(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
-    Ok(PlannedWork::one(Command::Expire { key: args.get(1).into(), at: None }, Render::Persisted))
+    Ok(PlannedWork::one(
+        Command::Expire { key: args.get(1).into(), expiry: Expiry::Never },
+        Render::Persisted,
+    ))
 }
 
-/// The expiry time of SET, SETEX or GETEX, in milliseconds since the Unix epoch. `unit` is EX, PX,
-/// EXAT or PXAT.
-pub(super) fn ends_at(unit: &[u8], number: &[u8], now: u64, name: &str) -> Result<u64, String> {
-    in_future(integer(number)?, unit, now).ok_or_else(|| invalid_time(name))
-}
-
-/// `None` if the time is not positive or out of range.
-fn in_future(number: i64, unit: &[u8], now: u64) -> Option<u64> {
+/// The expiry of SET, SETEX or GETEX, whose time must be positive. `unit` is EX, PX, EXAT or PXAT.
+pub(super) fn parse_expiry(unit: &[u8], number: &[u8], now: u64, name: &str) -> Result<Expiry, String> {
     let (absolute, seconds) = (unit.ends_with(b"AT"), unit.starts_with(b"EX"));
-    let ms = number.checked_mul(if seconds { 1_000 } else { 1 }).filter(|ms| *ms > 0)?;
-    let at = if absolute { Some(ms) } else { from_now(ms, now) };
-    at.and_then(|at| u64::try_from(at).ok())
+    let ms = integer(number)?.checked_mul(if seconds { 1_000 } else { 1 }).filter(|ms| *ms > 0);
+    ms.and_then(|ms| expiry_of(ms, absolute, now)).ok_or_else(|| invalid_time(name))
 }
 
-/// Converts a duration in milliseconds to a point in time.
-fn from_now(ms: i64, now: u64) -> Option<i64> {
-    i64::try_from(now).ok()?.checked_add(ms)
+/// A point in time or a time to live, in milliseconds. `None` if it is out of range.
+fn expiry_of(ms: i64, absolute: bool, now: u64) -> Option<Expiry> {
+    let at = if absolute { ms } else { i64::try_from(now).ok()?.checked_add(ms)? };
+    Some(match u64::try_from(ms) {
+        Ok(ms) if !absolute => Expiry::After(ms),
+        // A time before the epoch has expired, like any other in the past.
+        _ => Expiry::At(u64::try_from(at).unwrap_or(0)),
+    })
 }
 
 fn invalid_time(name: &str) -> String {

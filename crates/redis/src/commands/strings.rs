@@ -2,7 +2,7 @@
 
 use super::super::answer::ResponseBuffer;
 use super::super::request::Args;
-use super::expiry::ends_at;
+use super::expiry::parse_expiry;
 use super::{PlannedWork, ReadContext, Render, integer, update};
 use store::{Command, Condition, Expiry, ReadOp, Value};
 
@@ -45,7 +45,7 @@ pub(super) fn set(args: Args<'_>, now: u64) -> Result<PlannedWork, String> {
             b"GET" => get = true,
             b"KEEPTTL" if expiry == Expiry::Never => expiry = Expiry::Keep,
             unit @ (b"EX" | b"PX" | b"EXAT" | b"PXAT") if expiry == Expiry::Never && at < args.len() => {
-                expiry = Expiry::At(ends_at(unit, args.get(at), now, "set")?);
+                expiry = parse_expiry(unit, args.get(at), now, "set")?;
                 at += 1;
             }
             _ => return Err(syntax()),
@@ -65,12 +65,12 @@ fn put(key: &[u8], value: &[u8], condition: Condition, expiry: Expiry, render: R
 }
 
 pub(super) fn setex(args: Args<'_>, now: u64) -> Result<PlannedWork, String> {
-    let expiry = Expiry::At(ends_at(b"EX", args.get(2), now, "setex")?);
+    let expiry = parse_expiry(b"EX", args.get(2), now, "setex")?;
     Ok(put(args.get(1), args.get(3), Condition::Always, expiry, Render::Ok))
 }
 
 pub(super) fn psetex(args: Args<'_>, now: u64) -> Result<PlannedWork, String> {
-    let expiry = Expiry::At(ends_at(b"PX", args.get(2), now, "psetex")?);
+    let expiry = parse_expiry(b"PX", args.get(2), now, "psetex")?;
     Ok(put(args.get(1), args.get(3), Condition::Always, expiry, Render::Ok))
 }
 
@@ -90,7 +90,7 @@ pub(super) fn getdel(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {
 pub(super) fn getex(args: Args<'_>, now: u64) -> Result<PlannedWork, String> {
     let key = args.get(1).into();
     let option = args.get(2).to_ascii_uppercase();
-    let at = match (option.as_slice(), args.len()) {
+    let expiry = match (option.as_slice(), args.len()) {
         (_, 2) => {
             let owned = args.to_owned();
             let reader = ReadOp::new(move |view| {
@@ -103,11 +103,11 @@ pub(super) fn getex(args: Args<'_>, now: u64) -> Result<PlannedWork, String> {
             });
             return Ok(PlannedWork::one(Command::Read(reader), Render::Read));
         }
-        (b"PERSIST", 3) => None,
-        (unit @ (b"EX" | b"PX" | b"EXAT" | b"PXAT"), 4) => Some(ends_at(unit, args.get(3), now, "getex")?),
+        (b"PERSIST", 3) => Expiry::Never,
+        (unit @ (b"EX" | b"PX" | b"EXAT" | b"PXAT"), 4) => parse_expiry(unit, args.get(3), now, "getex")?,
         _ => return Err("ERR syntax error".to_owned()),
     };
-    Ok(PlannedWork::one(Command::Expire { key, at }, Render::Previous))
+    Ok(PlannedWork::one(Command::Expire { key, expiry }, Render::Previous))
 }
 
 pub(super) fn mset(args: Args<'_>, _: u64) -> Result<PlannedWork, String> {

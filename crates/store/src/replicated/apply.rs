@@ -10,9 +10,9 @@ use super::{Replica, Tenure};
 use crate::change::CommitRecord;
 use crate::engine::CommandEngine;
 use crate::error::StoreError;
-use crate::log;
 use crate::reply_batching::{self, ReplyTo, WorkReply};
 use crate::state::StoreState;
+use crate::{events, log};
 
 /// The state of a node.
 #[derive(Debug)]
@@ -171,6 +171,7 @@ impl Replica {
         state.update_idle_engine();
         if !applied.commits.is_empty() {
             self.0.shared.atlas.commits.inc_by(applied.commits.len() as u64);
+            applied.commits.iter().for_each(|commit| events::committed(&self.0.shared.atlas, commit));
             self.0.publisher.publish(state.committed.clone(), mem::take(&mut applied.commits));
         }
         drop(state);

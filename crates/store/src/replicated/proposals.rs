@@ -18,7 +18,7 @@ use crate::events;
 use crate::outcome::{CommandError, WorkResult};
 use crate::queue::WriterMessage;
 use crate::reply_batching::{self, ReplyTo};
-use crate::writer::{BATCH_BYTES_MAX, MAINTENANCE_INTERVAL, SWEEP_INTERVAL, SWEEP_KEYS_MAX};
+use crate::writer::{BATCH_BYTES_MAX, MAINTENANCE_INTERVAL, SWEEP_INTERVAL, SWEEP_KEYS_MAX, take_sweeps};
 use base::ByteSize;
 
 /// Changes to append to the replicated log, if this node still leads in the term.
@@ -84,7 +84,7 @@ impl Replica {
         let (mut events, mut batch) = (Vec::new(), Batch::default());
         let bytes_max = credit.clamp(CREDIT_MIN, BATCH_BYTES_MAX as u64) as usize;
         if credit > 0 {
-            state.prepare(self.0.shared.clock.now_ms(), &mut batch);
+            state.prepare(self.0.shared.clock.now_ms(), &mut batch, bytes_max);
         }
         state.engine.state.prefetch(messages.iter().flat_map(WriterMessage::keys));
         let (mut messages, mut permits) = (messages.into_iter(), 0);
@@ -211,16 +211,22 @@ pub(super) const VALUE_BYTES_MAX: ByteSize = ByteSize::mib(64);
 impl ReplicaState {
     /// Deletes expired keys, and follows a clock that is far behind the last commit: perhaps that
     /// of another leader.
-    fn prepare(&mut self, now_ms: u64, batch: &mut Batch) {
+    fn prepare(&mut self, now_ms: u64, batch: &mut Batch, bytes_max: usize) {
         if !self.leads() {
             return;
         }
         let known_ms = self.engine.state.at;
         let corrected = is_correction(now_ms, known_ms);
         let at = if corrected { known_ms } else { now_ms };
-        if let Some(commit) = self.engine.sweep(at, SWEEP_KEYS_MAX) {
+        let mut sweeps = take_sweeps(&mut self.engine);
+        while let Some(commit) = self.engine.sweep(at, SWEEP_KEYS_MAX) {
             batch.add(commit);
-        } else if corrected {
+            sweeps -= 1;
+            if sweeps == 0 || batch.records.len() >= bytes_max {
+                return;
+            }
+        }
+        if corrected {
             batch.add(self.engine.correct_clock(now_ms));
             events::clock_went_back(known_ms - now_ms);
         }

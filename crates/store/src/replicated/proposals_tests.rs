@@ -95,6 +95,8 @@ async fn many_expired_keys_are_deleted_without_pauses() {
         StoreWork::One(Command::Set { key, value, condition: Condition::Always, expiry: Expiry::At(2) })
     };
     tokio::join!(store.run_all((0..5_000).map(set).collect()), commit(&replica)).0.unwrap();
+    // The batch right after theirs would delete them all at once.
+    tokio::join!(store.run_all(vec![set(0)]), commit(&replica)).0.unwrap();
     store.clock().advance_ms(1);
     assert_eq!(replica.until_sweep(), Duration::ZERO);
     assert!(replica.next_events(0).await.is_empty(), "unless there is no credit");
@@ -102,6 +104,21 @@ async fn many_expired_keys_are_deleted_without_pauses() {
         commit(&replica).await;
     }
     assert_eq!(replica.until_sweep(), SWEEP_INTERVAL);
+}
+
+#[tokio::test]
+async fn sweeps_keep_up_with_the_writes_between_them() {
+    let replica = leader();
+    let store = replica.store();
+    let set = |number: u32| {
+        let (key, value) = (number.to_be_bytes().into(), Value::bytes([]));
+        StoreWork::One(Command::Set { key, value, condition: Condition::Always, expiry: Expiry::After(1) })
+    };
+    for first in (0..10_000).step_by(2_000) {
+        tokio::join!(store.run_all((first..first + 2_000).map(set).collect()), commit(&replica)).0.unwrap();
+        assert_eq!(store.atlas_metrics().expired_keys.get(), u64::from(first));
+        store.clock().advance_ms(1);
+    }
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! A store that has reached `store.data_bytes_max`: nothing is lost silently, and room can be made.
 
+use futures_util::future::join_all;
 use helios::base::ByteSize;
 use helios::client::{Client, ClientError, ClientOptions, Received, Resume};
 use helios::hub::NamespaceOptions;
@@ -145,6 +146,26 @@ async fn users_cannot_take_the_headroom_of_administrators() {
     root.request("users:disable", &json!({ "user": "ann" })).await.unwrap();
     root.request("kv:delete", &json!({ "key": "most" })).await.unwrap();
     root.request("starling:state", &Value::Null).await.unwrap();
+}
+
+#[tokio::test]
+async fn of_concurrent_logouts_only_one_takes_the_headroom_of_administrators() {
+    for method in ["auth:revoke", "auth:logout", "auth:logoutAll"] {
+        let server = server_with(|config| config.store.data_bytes_max = ByteSize::kib(256));
+        let tokens = logged_in(&server, "ann").await;
+        let token = text(&tokens["accessToken"]);
+        fill(&mut peer_of(&server, &token).await).await;
+        let (mut peer, ann) = (server.peer().await, json!({ "username": "ann", "password": PASSWORD }));
+        while peer.request("auth:login", &ann).await.is_ok() {}
+        let params =
+            if method == "auth:revoke" { json!({ "token": tokens["refreshToken"] }) } else { json!({}) };
+        let (ann, path) = (with(&server, &token), format!("/api/v1/rpc/{method}"));
+        let before = server.store().view().len();
+        let statuses = join_all((0..100).map(async |_| ann.post(&path, params.clone()).await.0)).await;
+        assert!(statuses.contains(&200), "{method}: {statuses:?}");
+        let added = server.store().view().len() - before;
+        assert!(added <= 3, "{method}: {added} keys besides an audit record and the revocations");
+    }
 }
 
 #[tokio::test]

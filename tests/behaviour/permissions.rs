@@ -6,6 +6,7 @@ use helios::client::ClientError;
 use serde_json::{Value, json};
 
 use crate::accounts::{PASSWORD, admin, logged_in, peer_of, refused, server, server_with, text};
+use crate::accounts_sockets::base64url;
 use crate::rest::with;
 
 /// An id that nobody has.
@@ -279,6 +280,7 @@ async fn nobody_hands_out_what_is_not_his() {
         ann.patch("/admin/users/root", json!({ "disabled": true })).await,
         ann.delete("/admin/users/root").await,
         ann.post("/admin/users/root/logout", Value::Null).await,
+        ann.post("/admin/users/root/roles", json!({ "role": "helper" })).await,
         ann.delete(&format!("/admin/users/root/keys/{}", text(&roots["id"]))).await,
         ann.post("/api/v1/rpc/users:revokeToken", json!({ "user": "root", "jti": ANY_ID })).await,
         ann.put("/admin/roles/helper", json!({ "permissions": ["*"] })).await,
@@ -286,6 +288,9 @@ async fn nobody_hands_out_what_is_not_his() {
     ] {
         assert_eq!((status, &answer["error"]["code"]), (403, &json!("PERMISSION_DENIED")), "{answer}");
     }
+    let claims = base64url(root.credential.split('.').nth(1).unwrap());
+    let as_hers = json!({ "user": "ann", "jti": serde_json::from_slice::<Value>(&claims).unwrap()["sid"] });
+    assert_eq!(ann.post("/api/v1/rpc/users:revokeToken", as_hers).await.0, 404, "the login of root");
     assert_eq!(ann.post("/admin/users", new("bob", "helper")).await.0, 201);
     assert_eq!(ann.put("/admin/roles/other", json!({ "permissions": ["kv:get"] })).await.0, 200);
     // Nor does an API key that may look after users, of somebody who may all.

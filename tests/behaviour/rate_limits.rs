@@ -164,3 +164,35 @@ async fn the_checkpoint_of_a_fixed_window_lasts_until_the_window_ends() {
     let expiry = async || Some(server.store().view().prefix(b"rate:api:").next()?.1.expires_at);
     assert!(crate::wait::found("the bucket is saved", expiry).await >= began_ms + 3_600_000);
 }
+
+#[tokio::test]
+async fn whoever_has_a_leaked_key_cannot_keep_its_owner_from_revoking_it() {
+    let server = server_with(|config| {
+        config.limits = Default::default();
+        config.limits.policies.values_mut().for_each(|policy| policy.per = DurationOption::secs(3_600));
+    });
+    let ann = with(&server, &text(&logged_in(&server, "ann").await["accessToken"]));
+    let key = ann.post("/api/v1/auth/keys", json!({ "name": "leaked", "scopes": ["kv:get"] })).await.1;
+    let (thief, mut thiefs_socket) =
+        (with(&server, &text(&key["key"])), peer_of(&server, &text(&key["key"])).await);
+    while thief.get("/api/v1/auth/me").await.0 == 200 {}
+    while thiefs_socket.request("auth:me", &Value::Null).await.is_ok() {}
+    let mut neighbour = server.peer().await;
+    for _ in 0..130 {
+        refused(&mut neighbour, "auth:keys", Value::Null).await;
+    }
+    assert_eq!(ann.get("/api/v1/auth/me").await.0, 429);
+    assert_eq!(ann.get("/api/v1/auth/keys").await.0, 200);
+    assert_eq!(ann.delete(&format!("/api/v1/auth/keys/{}", text(&key["id"]))).await.0, 200);
+    assert_eq!(thief.get("/api/v1/auth/me").await.0, 401);
+}
+
+#[tokio::test]
+async fn right_passwords_at_the_same_time_are_no_failed_logins() {
+    let server = server_with(|config| (config.auth.attempts, config.auth.bcrypt_cost) = (3, 6));
+    let (nobody, root) = (with(&server, ""), json!({ "username": "root", "password": "root password" }));
+    let typo = json!({ "username": "root", "password": "root passwort" });
+    assert_eq!(nobody.post("/api/v1/auth/login", typo).await.0, 401);
+    let logins = (0..30).map(async |_| nobody.post("/api/v1/auth/login", root.clone()).await.0);
+    assert_eq!(futures_util::future::join_all(logins).await, [200; 30]);
+}

@@ -35,6 +35,13 @@ impl Bulkhead {
         BulkheadPermit { _permit: self.share_of(caller).acquire_owned().await.ok() }
     }
 
+    /// Waits until all places of the caller are free, and takes them. It keeps its place in their
+    /// order. There must be fewer than 2³².
+    pub async fn acquire_all(&self, caller: impl Hash) -> BulkheadPermit {
+        let all = u32::try_from(self.per_caller).unwrap_or(u32::MAX);
+        BulkheadPermit { _permit: self.share_of(caller).acquire_many_owned(all).await.ok() }
+    }
+
     /// Takes a place of the caller, if one is free.
     pub fn try_acquire(&self, caller: impl Hash) -> Option<BulkheadPermit> {
         Some(BulkheadPermit { _permit: Some(self.share_of(caller).try_acquire_owned().ok()?) })

@@ -157,7 +157,8 @@ async fn revoke_api_key(
 
 async fn assign_role(ctx: Context, deps: AccountDeps, params: UserAndRole) -> Result<UserRoles, MethodError> {
     let user = deps.user(&params.user)?;
-    let accounts = deps.authorized(&ctx, [Requirement::Role(params.role.clone())])?;
+    let accounts =
+        deps.authorized(&ctx, [Requirement::User(user.id), Requirement::Role(params.role.clone())])?;
     let roles = accounts.assign_role(&caller_of(&ctx), user.id, &params.role).await?;
     Ok(UserRoles { roles })
 }

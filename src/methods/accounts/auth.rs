@@ -136,7 +136,7 @@ async fn logout_all(ctx: Context, deps: AccountDeps, _: Option<EmptyParams>) -> 
     let logout = async {
         let (caller, account) = (caller_of(&ctx), login_of(&ctx)?);
         let pending = PendingLogout::begin(&ctx, &deps.accounts);
-        let done = deps.accounts.logout_everywhere(&caller, account.user).await;
+        let done = deps.accounts.logout_all(&caller, pending.owner.account().unwrap_or(&account)).await;
         pending.finish(done)
     };
     deps.credentials.supersede(ctx.starling().id(), logout).await

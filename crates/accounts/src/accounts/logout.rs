@@ -3,12 +3,13 @@
 use uuid::Uuid;
 
 use super::login::target;
-use super::records::{LoginRecord, User, login_key, put, read, user_key};
+use super::records::{LoginRecord, User, login_key, put, read, revoked_key, user_key};
 use super::{Accounts, PlannedChange, secret};
 use crate::audit::{AuditCaller, AuditEntry};
+use crate::error::StoreFailure;
 use base::UserId;
 use identity::{Account, AccountError, AuthenticationError, Proof, TokenError};
-use store::Command;
+use store::{Command, Headroom, StoreError, View};
 
 impl Accounts {
     /// Ends the login of an access token. API keys have no login.
@@ -57,11 +58,26 @@ impl Accounts {
     ) -> Result<(), AccountError> {
         self.change(caller, move |me, view| {
             let user = me.user_in(view, id)?;
-            let mut commands = vec![Command::delete(login_key(sid))];
-            commands.extend([Some(sid), jti].into_iter().flatten().map(|id| me.revocation(id, user.id, 0)));
+            let commands = me.login_ending(view, user.id, sid, jti);
             Ok(PlannedChange { entry: AuditEntry::done("auth.logout", target(&user)), commands, result: () })
         })
         .await
+    }
+
+    /// The commands that end a login. There are none if a concurrent call has ended it: only one of
+    /// them may use the headroom of a full store.
+    pub(super) fn login_ending(
+        &self,
+        view: &View,
+        user: UserId,
+        sid: Uuid,
+        jti: Option<Uuid>,
+    ) -> Vec<Command> {
+        if view.get(&login_key(sid)).is_none() && view.get(&revoked_key(sid)).is_some() {
+            return Vec::new();
+        }
+        let revocations = [Some(sid), jti].into_iter().flatten().map(|id| self.revocation(id, user, 0));
+        [Command::delete(login_key(sid))].into_iter().chain(revocations).collect()
     }
 
     /// Ends all logins of a user.
@@ -69,8 +85,33 @@ impl Accounts {
     /// # Errors
     /// If there is no such user, or it cannot be written.
     pub async fn logout_everywhere(&self, caller: &AuditCaller, user: UserId) -> Result<(), AccountError> {
-        let now_ms = self.now_ms();
+        self.end_logins(caller, user, None).await
+    }
+
+    /// Ends all logins of the caller's own account.
+    ///
+    /// # Errors
+    /// If the user was deleted, or it cannot be written.
+    pub async fn logout_all(&self, caller: &AuditCaller, account: &Account) -> Result<(), AccountError> {
+        let generation =
+            if let Proof::Token { generation, .. } = account.proof { Some(generation) } else { None };
+        self.end_logins(caller, account.user, generation).await
+    }
+
+    /// A caller whose token is of a past `generation` may not use the headroom of a full store: a
+    /// concurrent call has ended its login.
+    async fn end_logins(
+        &self,
+        caller: &AuditCaller,
+        user: UserId,
+        generation: Option<u64>,
+    ) -> Result<(), AccountError> {
+        let (me, now_ms) = (self.clone(), self.now_ms());
         self.edit_user(caller, user, move |user| {
+            if generation.is_some_and(|generation| generation < user.generation) {
+                let room = me.0.store.check_headroom(Headroom::Users);
+                room.map_err(|refusal| StoreFailure(StoreError::Refused(refusal)))?;
+            }
             user.revoke_tokens(now_ms);
             Ok(AuditEntry::done("auth.logout_everywhere", target(user)))
         })
@@ -90,6 +131,10 @@ impl Accounts {
     ) -> Result<(), AccountError> {
         self.change(caller, move |me, view| {
             let user = me.user_in(view, user)?;
+            // Logins are revoked by the same keys.
+            if read::<LoginRecord>(view, &login_key(jti))?.0.is_some_and(|login| login.user != user.id) {
+                return Err(AccountError::NotFound("token"));
+            }
             // The token's login stays valid, so the revocation must outlive it: a clock jump that
             // expires the revocation then expires the login too.
             let commands = vec![me.revocation(jti, user.id, me.0.options.refresh_lifetime.as_ms())];

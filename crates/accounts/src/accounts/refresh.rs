@@ -120,8 +120,8 @@ impl Accounts {
         user: &User,
     ) -> Result<AuthenticationError, AccountError> {
         let (id, target) = (user.id, target(user));
-        let plan = move |me: &Self, _: &View| {
-            let commands = vec![Command::delete(login_key(sid)), me.revocation(sid, id, 0)];
+        let plan = move |me: &Self, view: &View| {
+            let commands = me.login_ending(view, id, sid, None);
             let entry = AuditEntry::failed("auth.refresh.reused", target);
             Ok(PlannedChange { entry, commands, result: () })
         };

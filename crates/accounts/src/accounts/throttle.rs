@@ -9,7 +9,7 @@ use foldhash::fast::FixedState;
 use parking_lot::Mutex;
 
 use super::hasher::PasswordHasher;
-use base::{BoundedTable, TokenBucket, network};
+use base::{BoundedTable, Bulkhead, BulkheadPermit, TokenBucket, network};
 use identity::AccountError;
 
 /// The most buckets. Beyond that, full ones are removed, and newcomers share buckets.
@@ -25,6 +25,8 @@ pub(super) struct LoginThrottle {
     attempts: u64,
     interval_ms: u64,
     buckets: Mutex<BoundedTable<u64, TokenBucket>>,
+    /// The attempts of each network that are being verified.
+    running: Bulkhead,
 }
 
 /// An allowed attempt. It counts as failed until it succeeds.
@@ -52,7 +54,27 @@ impl Drop for QueuedAttempt<'_> {
 
 impl LoginThrottle {
     pub(super) fn new(attempts: u64, interval_ms: u64) -> Self {
-        Self { attempts, interval_ms, buckets: Mutex::new(BoundedTable::new(BUCKETS_MAX)) }
+        let running =
+            Bulkhead::new(usize::from(u16::try_from(attempts).ok().filter(|it| *it > 0).unwrap_or(u16::MAX)));
+        Self { attempts, interval_ms, buckets: Mutex::new(BoundedTable::new(BUCKETS_MAX)), running }
+    }
+
+    /// Makes an `attempt` at the turn of its network, which lasts until the permit is dropped.
+    /// Attempts count as failed while they are verified, so a refusal is final only once no other
+    /// of that network is running.
+    pub(super) async fn in_turn(
+        &self,
+        address: Option<IpAddr>,
+        attempt: impl Fn() -> Result<LoginAttempt, AccountError>,
+    ) -> Result<(LoginAttempt, BulkheadPermit), AccountError> {
+        let network = address.map(network);
+        let turn = self.running.acquire(network).await;
+        if let Ok(allowed) = attempt() {
+            return Ok((allowed, turn));
+        }
+        drop(turn);
+        let alone = self.running.acquire_all(network).await;
+        Ok((attempt()?, alone))
     }
 
     /// Takes a token from each bucket, before the password is verified. If the user is `known` in

@@ -13,6 +13,10 @@ const PASSWORD: std::ops::RangeInclusive<usize> = 8..=72;
 /// Normalizes a password, for hashing and comparison: OpaqueString of RFC 8265, which has plain
 /// spaces and composed characters (Unicode NFC).
 pub(super) fn normalize_password(password: &str) -> String {
+    // No normal form is so much shorter that this could become a valid password.
+    if password.len() > 16 * PASSWORD.end() {
+        return password.to_owned();
+    }
     let space = |character| match character {
         '\u{a0}' | '\u{1680}' | '\u{2000}'..='\u{200a}' | '\u{202f}' | '\u{205f}' | '\u{3000}' => ' ',
         other => other,

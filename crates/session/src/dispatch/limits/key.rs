@@ -12,6 +12,8 @@ use identity::Principal;
 pub enum RateLimitKey {
     /// An account.
     User(UserId),
+    /// An account at an IP address.
+    UserAt(UserId, IpAddr),
     /// A caller with a name that the application has assigned.
     Name(Box<str>),
     /// An IP address; for IPv6, its /64 network.
@@ -48,7 +50,7 @@ impl RateLimitKey {
     /// choose the shard, but gains nothing by it.
     pub(super) fn spread(&self) -> usize {
         match self {
-            Self::User(user) => user.last_byte().into(),
+            Self::User(user) | Self::UserAt(user, _) => user.last_byte().into(),
             Self::Name(name) => {
                 name.bytes().fold(0, |sum: u8, byte| sum.wrapping_mul(31).wrapping_add(byte)).into()
             }
@@ -67,6 +69,7 @@ impl fmt::Display for RateLimitKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::User(user) => write!(f, "user:{user}"),
+            Self::UserAt(user, address) => write!(f, "user:{user}@{address}"),
             Self::Name(name) => write!(f, "name:{name}"),
             Self::Address(address) => write!(f, "address:{address}"),
             Self::Entering(address) => write!(f, "entering:{address}"),
@@ -77,7 +80,7 @@ impl fmt::Display for RateLimitKey {
 
 /// The text is not a valid key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("a client is user:ID, name:NAME, address:ADDRESS or all")]
+#[error("a client is user:ID, user:ID@ADDRESS, name:NAME, address:ADDRESS or all")]
 pub struct InvalidRateLimitKey;
 
 impl FromStr for RateLimitKey {
@@ -85,7 +88,13 @@ impl FromStr for RateLimitKey {
 
     fn from_str(text: &str) -> Result<Self, InvalidRateLimitKey> {
         match text.split_once(':') {
-            Some(("user", id)) => id.parse().map(Self::User).map_err(|_| InvalidRateLimitKey),
+            Some(("user", id)) => match id.split_once('@') {
+                None => id.parse().map(Self::User).map_err(|_| InvalidRateLimitKey),
+                Some((id, address)) => match (id.parse(), address.parse()) {
+                    (Ok(user), Ok(address)) => Ok(Self::UserAt(user, network(address))),
+                    _ => Err(InvalidRateLimitKey),
+                },
+            },
             Some(("name", name)) => Ok(Self::Name(name.into())),
             Some(("address", address)) => {
                 address.parse().map(|address| Self::at(Some(address))).map_err(|_| InvalidRateLimitKey)

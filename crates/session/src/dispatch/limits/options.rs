@@ -33,7 +33,8 @@ pub struct PolicyOptions {
     /// Exceptions from these methods, also names or patterns.
     pub except: Vec<String>,
     /// Who shares a bucket: "principal" (one per user; anonymous callers count by address),
-    /// "address" (one per address), or "everybody" (one in total).
+    /// "address" (one per address), "principal_and_address" (one per user at each address), or
+    /// "everybody" (one in total).
     pub by: LimitBy,
     /// Capacity of a bucket, the largest burst; 0 disables the policy.
     pub capacity: u64,
@@ -49,13 +50,15 @@ pub struct PolicyOptions {
 
 /// Who shares a bucket of a policy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
+#[serde(rename_all = "snake_case")]
 pub enum LimitBy {
     /// One bucket for each principal; anonymous callers count by address.
     #[default]
     Principal,
     /// One bucket for each address.
     Address,
+    /// One bucket for each account at each address; other callers count as for `Principal`.
+    PrincipalAndAddress,
     /// One bucket for all callers.
     Everybody,
 }
@@ -75,6 +78,11 @@ impl Default for PolicyOptions {
         }
     }
 }
+
+/// What a user calls to end a leaked credential. Whoever has the credential can empty the buckets
+/// of its user, and a neighbour those of its address, so these count by both.
+const REVOCATIONS: [&str; 6] =
+    ["auth:changePassword", "auth:keys", "auth:logout", "auth:logoutAll", "auth:revoke", "auth:revokeKey"];
 
 impl Default for LimitOptions {
     fn default() -> Self {
@@ -97,8 +105,15 @@ impl Default for LimitOptions {
         // address cannot use them up.
         let entries = ["auth:login", "auth:refresh", "auth:register"];
         let but_entries = |policy: PolicyOptions| PolicyOptions {
-            except: entries.iter().map(|method| (*method).to_owned()).collect(),
+            except: entries.iter().chain(&REVOCATIONS).map(|method| (*method).to_owned()).collect(),
             ..policy
+        };
+        let revoke = PolicyOptions {
+            methods: REVOCATIONS.map(str::to_owned).into(),
+            by: LimitBy::PrincipalAndAddress,
+            capacity: 120,
+            refill: 2,
+            ..PolicyOptions::default()
         };
         let policies = BTreeMap::from([
             ("api".to_owned(), but_entries(rest(LimitBy::Principal, 100, 1))),
@@ -112,6 +127,7 @@ impl Default for LimitOptions {
             ("login".to_owned(), any("auth:login", LimitBy::Address, 120, 2, DurationOption::secs(1))),
             ("refresh".to_owned(), any("auth:refresh", LimitBy::Address, 600, 10, DurationOption::secs(1))),
             ("register".to_owned(), any("auth:register", LimitBy::Address, 20, 1, DurationOption::secs(30))),
+            ("revoke".to_owned(), revoke),
         ]);
         Self { enabled: true, checkpoint_interval: DurationOption::secs(5), policies }
     }

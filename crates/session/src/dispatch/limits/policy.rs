@@ -110,6 +110,10 @@ impl Policy {
         match self.by() {
             LimitBy::Principal => RateLimitKey::of(principal, caller.address()),
             LimitBy::Address => RateLimitKey::at(caller.address()),
+            LimitBy::PrincipalAndAddress => match (principal.user(), caller.address()) {
+                (Some(user), Some(address)) => RateLimitKey::UserAt(user, base::network(address)),
+                _ => RateLimitKey::of(principal, caller.address()),
+            },
             LimitBy::Everybody => RateLimitKey::Everybody,
         }
     }

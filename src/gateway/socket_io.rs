@@ -165,8 +165,9 @@ async fn admit(
     request: &RequestHead,
     address: Option<IpAddr>,
 ) -> Result<SocketIoHandshake, HandshakeRejection> {
-    let principal = handshake::principal_of(gateway, request).await?;
-    Ok(SocketIoHandshake { principal, address, slot: Some(handshake::admit(gateway, address).await?) })
+    // Before the hook is asked, so that the limits of connections protect the application too.
+    let slot = Some(handshake::admit(gateway, address).await?);
+    Ok(SocketIoHandshake { principal: handshake::principal_of(gateway, request).await?, address, slot })
 }
 
 /// Answers a request of a client that polls.

@@ -67,7 +67,7 @@ fn serve(mut stream: TcpStream, seen: &Seen, answer: &dyn Fn(&Value) -> (u16, Va
     }
 }
 
-fn server(address: SocketAddr, configure: impl FnOnce(&mut Config)) -> TestServer {
+pub(crate) fn server(address: SocketAddr, configure: impl FnOnce(&mut Config)) -> TestServer {
     let configure = |config: &mut Config| {
         config.hooks.url = format!("http://{address}/helios");
         configure(config);

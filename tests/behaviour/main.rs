@@ -92,6 +92,7 @@ mod http;
 mod http_crowd;
 mod http_edges;
 mod http_hooks;
+mod http_hooks_floods;
 mod http_memory;
 mod http_shares;
 mod idle_crowds;

@@ -2,12 +2,14 @@
 //! used again, names are resolved when they expire, and a circuit breaker spares an endpoint that
 //! fails.
 
+use std::fmt;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use base::Bulkhead;
 use bytes::{Bytes, BytesMut};
 use http::header::{CONTENT_TYPE, HOST, HeaderName, HeaderValue};
 use http::uri::Scheme;
@@ -43,16 +45,41 @@ struct Caller {
     background: Handle,
     /// Calls beyond these wait: thousands of sessions may end at once.
     turns: Semaphore,
+    /// Fair queueing: one call of each client waits for a turn, and one of each of its sessions for
+    /// that place.
+    waiting: Bulkhead,
+}
+
+/// One call of an [`HttpCaller`].
+pub struct HttpCall {
+    /// JSON.
+    pub body: Bytes,
+    /// Its headers, besides those of the host and the body.
+    pub headers: Vec<(HeaderName, HeaderValue)>,
+    /// How long the endpoint may take, once it is the turn of this call.
+    pub timeout: Duration,
+    /// Who has caused it, such as a user. Clients take turns, however many calls each has.
+    pub client: String,
+    /// The sessions of one client take turns too.
+    pub session: String,
+    /// Ends the wait for its turn. A call that has begun goes on.
+    pub cancelled: CancellationToken,
+    /// Asked at its turn: if it says so, the call is not sent.
+    pub is_fenced: Box<dyn FnOnce() -> bool + Send>,
+}
+
+impl fmt::Debug for HttpCall {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("HttpCall").field("client", &self.client).finish_non_exhaustive()
+    }
 }
 
 /// Why a call has no response.
 #[derive(Debug, Error)]
 pub enum HttpCallError {
-    /// The URL cannot be used.
-    #[error("\"{url}\" cannot be called: {problem}")]
+    /// The URL cannot be used. It is not quoted: its query may be a secret.
+    #[error("the URL cannot be called: {problem}")]
     Url {
-        /// The URL.
-        url: String,
         /// What is wrong with it.
         problem: String,
     },
@@ -91,7 +118,7 @@ impl HttpCaller {
     /// # Errors
     /// If the URL cannot be used, or its thread cannot be started.
     pub fn new(url: &str) -> Result<Self, HttpCallError> {
-        let wrong = |problem: String| HttpCallError::Url { url: url.to_owned(), problem };
+        let wrong = |problem: String| HttpCallError::Url { problem };
         let parsed: Uri = url.parse().map_err(|error: http::uri::InvalidUri| wrong(error.to_string()))?;
         let tls = match parsed.scheme() {
             Some(scheme) if *scheme == Scheme::HTTP => None,
@@ -127,42 +154,32 @@ impl HttpCaller {
             .name("http-caller".into())
             .spawn(work)
             .map_err(|error| wrong(error.to_string()))?;
-        Ok(Self(Arc::new(Caller { endpoint, url: parsed, background, turns: Semaphore::new(CALLS_MAX) })))
+        let (turns, waiting) = (Semaphore::new(CALLS_MAX), Bulkhead::new(1));
+        Ok(Self(Arc::new(Caller { endpoint, url: parsed, background, turns, waiting })))
     }
 
-    /// Posts JSON and returns the status and the body of the response. Once `cancelled`, the call
-    /// no longer waits for its turn; one that has begun goes on. It is not sent either if
-    /// `is_fenced` says so at its turn.
+    /// Posts JSON and returns the status and the body of the response.
     ///
     /// # Errors
     /// If there is no response in time.
-    pub async fn post(
-        &self,
-        body: Bytes,
-        headers: Vec<(HeaderName, HeaderValue)>,
-        timeout: Duration,
-        cancelled: CancellationToken,
-        is_fenced: Box<dyn FnOnce() -> bool + Send>,
-    ) -> Result<(u16, Vec<u8>), HttpCallError> {
-        let call = self.spawn(body, headers, timeout, cancelled, is_fenced);
-        call.await.unwrap_or_else(|error| Err(HttpCallError::Failed(error.to_string())))
+    pub async fn post(&self, call: HttpCall) -> Result<(u16, Vec<u8>), HttpCallError> {
+        self.spawn(call).await.unwrap_or_else(|error| Err(HttpCallError::Failed(error.to_string())))
     }
 
     /// Calls on the runtime of the connections, and to the end even if nobody waits any more. No
     /// `async fn`: those are compiled again by each crate that awaits them.
-    fn spawn(
-        &self,
-        body: Bytes,
-        headers: Vec<(HeaderName, HeaderValue)>,
-        timeout: Duration,
-        cancelled: CancellationToken,
-        is_fenced: Box<dyn FnOnce() -> bool + Send>,
-    ) -> JoinHandle<Result<(u16, Vec<u8>), HttpCallError>> {
+    fn spawn(&self, call: HttpCall) -> JoinHandle<Result<(u16, Vec<u8>), HttpCallError>> {
+        let HttpCall { body, headers, timeout, client, session, cancelled, is_fenced } = call;
         let caller = Arc::clone(&self.0);
         self.0.background.spawn(async move {
+            let turn = async {
+                let _of_session = caller.waiting.acquire((&client, Some(&session))).await;
+                let _of_client = caller.waiting.acquire((&client, None::<&String>)).await;
+                caller.turns.acquire().await
+            };
             let _turn = tokio::select! {
                 biased;
-                turn = caller.turns.acquire() => turn,
+                turn = turn => turn,
                 () = cancelled.cancelled() => return Err(HttpCallError::Cancelled),
             };
             if is_fenced() {

@@ -49,7 +49,7 @@ mod upstream;
 mod wait_times;
 mod worker;
 
-pub use caller::{HttpCallError, HttpCaller};
+pub use caller::{HttpCall, HttpCallError, HttpCaller};
 pub use config::{
     Backend, BalancingAlgorithm, HeaderEdits, HealthCheck, InvalidConfig, ProxyConfig, ProxyConfigProblem,
     Route, RouteLimit, UpstreamTls,

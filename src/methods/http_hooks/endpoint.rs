@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use ::proxy::{HttpCallError, HttpCaller};
+use ::proxy::{HttpCall, HttpCallError, HttpCaller};
 use data_encoding::HEXLOWER;
 use http::header::{HeaderName, HeaderValue};
 use ring::hmac;
@@ -79,7 +79,17 @@ impl HookEndpoint {
         let post = || {
             let leadership = leadership.clone();
             let is_fenced = Box::new(move || leadership.is_some_and(|it| it.is_lost()));
-            http.post(body.clone().into(), self.headers(&body, span), timeout, cancelled.clone(), is_fenced)
+            let (headers, cancelled) = (self.headers(&body, span), cancelled.clone());
+            let (client, session) = (client_of(caller), caller["session"].to_string());
+            http.post(HttpCall {
+                body: body.clone().into(),
+                headers,
+                timeout,
+                client,
+                session,
+                cancelled,
+                is_fenced,
+            })
         };
         let mut response = post().await;
         if safe && !matches!(response, Ok((..500, _)) | Err(HttpCallError::Unavailable)) {
@@ -125,6 +135,13 @@ impl HookEndpoint {
             .into_iter()
             .collect()
     }
+}
+
+/// The user of a caller, or else its network.
+fn client_of(caller: &Json) -> String {
+    let address = caller["address"].as_str().and_then(|address| address.parse().ok());
+    let network = || address.map(|address| base::network(address).to_string());
+    caller["user"].as_str().map(str::to_owned).or_else(network).unwrap_or_default()
 }
 
 /// The data of a response, or the error for the client.

@@ -140,9 +140,10 @@ struct Admission {
 async fn connect(endpoint: &HookEndpoint, request: ConnectRequest) -> Result<Option<Principal>, MethodError> {
     let ConnectRequest { query, headers, address } = request;
     let question = json!({ "query": query, "headers": headers });
-    let answer = endpoint
-        .ask("connect", &json!({ "address": address }), question, CancellationToken::new(), None)
-        .await?;
+    // The question leaves the queue when its client gives up.
+    let unwanted = CancellationToken::new();
+    let _guard = unwanted.clone().drop_guard();
+    let answer = endpoint.ask("connect", &json!({ "address": address }), question, unwanted, None).await?;
     let admission = serde_json::from_value::<Option<Admission>>(answer).map_err(|error| {
         tracing::error!(%error, "the answer of the connect hook is invalid");
         MethodError::from(ErrorCode::InternalError)

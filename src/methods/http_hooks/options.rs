@@ -47,6 +47,10 @@ impl HookOptions {
         let missing =
             (self.url.is_empty() && used).then(|| ("url", "is needed by the other hooks".to_owned()));
         let endless = self.timeout.is_zero().then(|| ("timeout", "must be more than 0s".to_owned()));
-        missing.into_iter().chain(endless).collect()
+        let url: Option<http::Uri> = self.url.parse().ok();
+        let has_password = url.is_some_and(|url| url.authority().is_some_and(|it| it.as_str().contains('@')));
+        let unsent =
+            has_password.then(|| ("url", "must have no user or password: use hooks.secret".to_owned()));
+        [missing, unsent, endless].into_iter().flatten().collect()
     }
 }

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
 use super::TopicDeps;
+use crate::methods::errors;
 use hub::Access;
 use identity::{Principal, grants};
 use protocol::{ErrorCode, Payload, Raw, RequestId, is_topic_name};
@@ -82,7 +83,11 @@ pub(super) async fn check(
     action: Action,
 ) -> Result<(), MethodError> {
     match evaluate_access(&starling.principal(), deps, topic, action)? {
-        Some(method) => call_access_method(starling, &method, topic, action).await,
+        Some(method) => {
+            // The application may rely on a well-formed name.
+            deps.hub.check_subscribe(topic).map_err(|error| errors::topic(&error))?;
+            call_access_method(starling, &method, topic, action).await
+        }
         None => Ok(()),
     }
 }

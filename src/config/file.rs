@@ -48,7 +48,8 @@ fn drop_nulls(tree: &mut Json) {
 }
 
 /// Notices when a file has changed. One that is still being written could be valid without its end,
-/// so a change counts once the content was the same twice.
+/// so a change counts once the content was the same twice. An empty file never counts: a shell
+/// empties it before the program that writes it has begun, and that may fail.
 #[derive(Debug)]
 pub(crate) struct FileWatcher {
     path: PathBuf,
@@ -69,7 +70,8 @@ impl FileWatcher {
     /// Looks at the file again.
     pub(crate) fn has_changed(&mut self) -> bool {
         let now = std::fs::read(&self.path).ok();
-        let has_changed = now == self.before && now != self.known;
+        let is_empty = now.as_ref().is_some_and(Vec::is_empty);
+        let has_changed = now == self.before && now != self.known && !is_empty;
         if has_changed {
             self.known.clone_from(&now);
         }
@@ -84,6 +86,22 @@ impl FileWatcher {
             if self.has_changed() {
                 return;
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_was_emptied_counts_as_saved_only_with_its_next_content() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "a = 1").unwrap();
+        let mut watcher = FileWatcher::new(file.path().to_owned());
+        for (content, is_saved) in [("", false), ("a = 2", true)] {
+            std::fs::write(&file, content).unwrap();
+            assert_eq!([watcher.has_changed(), watcher.has_changed()], [false, is_saved]);
         }
     }
 }

@@ -15,6 +15,7 @@ mod listen_address;
 mod load;
 mod private_paths;
 mod problems;
+mod redaction;
 mod running;
 mod sample;
 mod secret_files;
@@ -144,7 +145,7 @@ const OF_ONE_NODE: [&str; 16] = [
 ];
 
 impl Config {
-    /// Returns the configuration as JSON, with secrets replaced by "***".
+    /// Returns the configuration as JSON, with secrets replaced by "***", also those in URLs.
     pub fn redacted(&self) -> serde_json::Value {
         let mut shown = serde_json::to_value(self).unwrap_or_default();
         for place in SECRETS {
@@ -152,6 +153,7 @@ impl Config {
                 *secret = "***".into();
             }
         }
+        redaction::redact_urls(&mut shown);
         shown
     }
 

@@ -135,6 +135,7 @@ mod raw;
 mod research;
 mod research_access;
 mod research_quotas;
+mod research_retention;
 mod research_teamwork;
 mod research_work;
 mod rest;

@@ -19,6 +19,12 @@ async fn team<'a>(server: &'a TestServer, role: &str) -> (Somebody<'a>, Somebody
     (ann, bob, path)
 }
 
+/// Answers the invitation to own the project at a path. Returns the status.
+async fn answer(user: &Somebody<'_>, path: &str, accept: bool) -> u16 {
+    let path = path.replace("/projects/", "/users/me/invitations/");
+    user.post(&path, json!({ "accept": accept, "role": "owner" })).await.0
+}
+
 #[tokio::test]
 async fn comments_have_answers_that_outlive_what_they_answer() {
     let server = server_with(|_| {});
@@ -67,10 +73,9 @@ async fn a_shared_result_is_reported_to_the_members_and_a_project_gets_another_o
         (&result, &json!("ann has shared a result in Tours"))
     );
     assert_eq!(bob.patch(&path, json!({ "owner_id": "bob" })).await.0, 403, "only its owner gives it away");
-    assert_eq!(
-        ann.patch(&path, json!({ "owner_id": "bob" })).await.1["data"]["collaborators"][0]["name"],
-        "bob"
-    );
+    assert_eq!(ann.patch(&path, json!({ "owner_id": "bob" })).await.0, 200);
+    assert_eq!(answer(&bob, &path, true).await, 200);
+    assert_eq!(ann.get(&path).await.1["data"]["collaborators"][0]["name"], "bob");
     assert_eq!((ann.delete(&path).await.0, bob.delete(&path).await.0), (403, 200));
 }
 
@@ -206,5 +211,40 @@ async fn a_name_means_the_account_that_has_it_now() {
     assert_eq!(bob.get(&path).await.0, 404, "he is the one who was removed");
     ann.post(&format!("{path}/collaborators"), member).await;
     assert_eq!(ann.patch(&path, json!({ "owner_id": "bob" })).await.0, 200);
+    assert_eq!(answer(&bob, &path, true).await, 200);
     assert_eq!(bob.delete(&path).await.0, 200, "and the one who owns it");
+}
+
+#[tokio::test]
+async fn a_member_owns_a_project_and_shows_an_address_only_by_consent() {
+    let server = server_with(|_| {});
+    let (ann, bob, path) = team(&server, "viewer").await;
+    assert_eq!(bob.patch("/api/v1/users/me/profile", json!({ "email": "bob@secret.example" })).await.0, 200);
+    let offer = async |to: &str| ann.patch(&path, json!({ "owner_id": to })).await.1["data"].take();
+    let offered = offer("bob").await;
+    assert_eq!(offered["invitations"][0]["role"], "owner");
+    assert!(!offered.to_string().contains("secret"), "{offered}");
+    for unaware in [json!({ "accept": true }), json!({ "accept": true, "role": "viewer" })] {
+        assert_eq!(bob.post(&path.replace("/projects/", "/users/me/invitations/"), unaware).await.0, 409);
+    }
+    assert_eq!((answer(&bob, &path, false).await, answer(&bob, &path, true).await), (200, 404));
+    offer("bob").await;
+    offer("ann").await;
+    assert_eq!(answer(&bob, &path, true).await, 404, "it was withdrawn");
+    offer("bob").await;
+    assert_eq!(answer(&bob, &path, true).await, 200);
+    assert_eq!(ann.get(&path).await.1["data"]["author_email"], "bob@secret.example");
+    let root = with(&server, &crate::accounts::admin(&server).await);
+    let taken = root.patch(&path, json!({ "owner_id": "ann" })).await.1;
+    assert_eq!(taken["data"]["collaborators"][0]["name"], "ann", "administrators need no consent");
+}
+
+#[tokio::test]
+async fn a_stranger_cannot_replace_the_verdict_on_a_hypothesis() {
+    let server = server_with(|_| {});
+    let (ann, bob, _) = team(&server, "editor").await;
+    let claim = json!({ "text": "Caches always help", "domain": "ml" });
+    let id = text(&ann.post("/api/v1/hypotheses", claim).await.1["data"]["id"]);
+    let (path, shallow) = (format!("/api/v1/hypotheses/{id}/validate"), json!({ "depth": 1 }));
+    assert_eq!((bob.post(&path, shallow.clone()).await.0, ann.post(&path, shallow).await.0), (403, 200));
 }

@@ -1479,6 +1479,8 @@ export interface BuiltinMethods {
     accept: boolean;
     /** The project. */
     project: string;
+    /** The role that is accepted: an invitation for another one is refused. Required for "owner". */
+    role?: "viewer" | "editor" | "admin" | "owner" | null;
   }; answer: ResearchInvited };
   /** Runs what is missing for a complete leaderboard of a domain. */
   "research:benchmark": { params: {
@@ -1542,7 +1544,7 @@ export interface BuiltinMethods {
     internalNotes?: string | null;
     /** Its name: from 1 to 200 characters. */
     name?: string | null;
-    /** The member who owns it from now on. */
+    /** The member who is invited to own it. An administrator of the server transfers it at once. */
     ownerId?: string | null;
     /** Who may read it besides its members. */
     visibility?: "private" | "team" | "public" | null;
@@ -1992,7 +1994,7 @@ export interface BuiltinMethods {
     internalNotes?: string | null;
     /** Its name: from 1 to 200 characters. */
     name?: string | null;
-    /** The member who owns it from now on. */
+    /** The member who is invited to own it. An administrator of the server transfers it at once. */
     ownerId?: string | null;
     /** Who may read it besides its members. */
     visibility?: "private" | "team" | "public" | null;

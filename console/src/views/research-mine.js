@@ -32,10 +32,10 @@ const edit = (profile) => fill({
 
 function Invitations() {
   const list = useQuery('research:invitations', undefined, { every: 30_000 });
-  const answer = (project, accept) => call('research:answerInvitation', { project, accept }).then(() => accept);
+  const answer = ({ project, role }, accept) => call('research:answerInvitation', { project, accept, role }).then(() => accept);
   return list.data?.invitations.length ? html`<${Panel} title=${t.invitations}><${Table} label=${t.invitations} rows=${list.data.invitations} columns=${[
     [t.project, (one) => one.name], [t.role, (one) => one.role], [t.by, (one) => one.invitedBy], [t.when, (one) => html`<${Time} at=${one.at} />`],
-    ['', (one) => html`<${Button} primary run=${() => answer(one.project, true)} done=${t.accepted}>${t.accept}<//> <${Button} run=${() => answer(one.project, false)}>${t.decline}<//>`],
+    ['', (one) => html`<${Button} primary run=${() => answer(one, true)} done=${t.accepted}>${t.accept}<//> <${Button} run=${() => answer(one, false)}>${t.decline}<//>`],
   ]} /><//>` : null;
 }
 

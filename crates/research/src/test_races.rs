@@ -35,7 +35,12 @@ async fn a_former_owner_cannot_delete_a_project() {
     let bob = Collaborator { user_id: "bob".into(), name: "bob".into(), role: ProjectRole::Editor };
     projects.records.write(vec![projects.records.amend(id, |it| it.collaborators.push(bob))]).await.unwrap();
     let transfer = ProjectEdit { owner_id: Some("bob".to_owned()), ..ProjectEdit::default() };
-    let both = join!(projects.update(&ann, id, transfer), projects.delete(&ann, id));
+    projects.update(&ann, id, transfer).await.unwrap();
+    let bob = user("bob");
+    let both = join!(
+        projects.answer_invitation(&bob, id, true, Some(ProjectRole::Owner)),
+        projects.delete(&ann, id)
+    );
     assert!(matches!(both, (Ok(_), Err(ResearchError::Denied(_)))), "{both:?}");
 }
 

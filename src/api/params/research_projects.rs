@@ -54,7 +54,7 @@ pub(crate) struct ResearchUpdateProjectParams {
     pub(crate) visibility: Option<Visibility>,
     /// For members who may edit.
     pub(crate) internal_notes: Option<String>,
-    /// The member who owns it from now on.
+    /// The member who is invited to own it. An administrator of the server transfers it at once.
     pub(crate) owner_id: Option<String>,
 }
 
@@ -77,6 +77,8 @@ pub(crate) struct ResearchAnswerInvitationParams {
     pub(crate) project: RecordId<Project>,
     /// Whether to become a member.
     pub(crate) accept: bool,
+    /// The role that is accepted: an invitation for another one is refused. Required for "owner".
+    pub(crate) role: Option<ProjectRole>,
 }
 
 #[derive(Serialize, Deserialize, JsonSchema)]

@@ -148,7 +148,8 @@ async fn answer_invitation(
     deps: ResearchDeps,
     it: ResearchAnswerInvitationParams,
 ) -> Result<ResearchInvited, MethodError> {
-    let answered = deps.research.projects.answer_invitation(&actor_of(&ctx), it.project, it.accept).await;
+    let answered =
+        deps.research.projects.answer_invitation(&actor_of(&ctx), it.project, it.accept, it.role).await;
     Ok(ResearchInvited { project: answered.map_err(|error| errors::research(&error))? })
 }
 

@@ -183,8 +183,9 @@ impl Hypotheses {
     ) -> Result<Examination, ResearchError> {
         let _share = self.validations.acquire(&actor.subject).await;
         let mut hypothesis = self.get(actor, id)?;
-        if let Some(project) = hypothesis.project {
-            self.projects.needs(&self.records.view(), actor, project, ProjectRole::Editor)?;
+        match hypothesis.project {
+            Some(id) => drop(self.projects.needs(&self.records.view(), actor, id, ProjectRole::Editor)?),
+            None => check_owner(actor, &hypothesis, "examine it again")?,
         }
         let examined = self.examined(actor, &hypothesis, by)?;
         let examined = self.reviewed(&hypothesis, examined).await;
@@ -280,17 +281,21 @@ impl Hypotheses {
     /// Reads a hypothesis that the caller may delete.
     fn deletable(&self, actor: &Actor, id: RecordId<Hypothesis>) -> Result<Hypothesis, ResearchError> {
         let hypothesis = self.get(actor, id)?;
-        let is_own = actor.owns(hypothesis.owner_id.as_ref());
         match hypothesis.project {
-            Some(project) if !is_own => {
+            Some(project) if !actor.owns(hypothesis.owner_id.as_ref()) => {
                 self.projects.needs(&self.records.view(), actor, project, ProjectRole::Admin)?;
             }
-            None if !is_own => {
-                let who = hypothesis.created_by.unwrap_or_else(|| "an anonymous caller".to_owned());
-                return Err(ResearchError::Denied(format!("only {who} or an administrator may delete it")));
-            }
-            _ => {}
+            _ => check_owner(actor, &hypothesis, "delete it")?,
         }
         Ok(hypothesis)
+    }
+}
+
+/// Checks that a hypothesis is the caller's own. The error names the `action`.
+fn check_owner(actor: &Actor, hypothesis: &Hypothesis, action: &str) -> Result<(), ResearchError> {
+    let who = hypothesis.created_by.as_deref().unwrap_or("an anonymous caller");
+    match actor.owns(hypothesis.owner_id.as_ref()) {
+        true => Ok(()),
+        false => Err(ResearchError::Denied(format!("only {who} or an administrator may {action}"))),
     }
 }

@@ -26,6 +26,9 @@ const VERTICES_MAX: usize = 200_000;
 /// The largest flow and distance of QAPLIB files.
 const QAP_MAX: i32 = 1_000_000;
 
+/// The largest coordinate of TSPLIB files: each distance must fit 32 bits.
+const COORDINATE_MAX: f64 = 5e8;
+
 /// The importance of so many vertices is asked for.
 const RANKED: usize = 10;
 
@@ -102,6 +105,10 @@ fn qaplib(text: &str) -> Result<Qap, FormatError> {
         }
     };
     let (flows, distances) = (matrix()?, matrix()?);
+    // Another number after the size, such as the optimum, would shift both matrices.
+    if numbers.next().is_some_and(|surplus| surplus.is_ok()) {
+        return Err(file(format!("it has more numbers than its size and two matrices of {len} by {len}")));
+    }
     Ok(Qap::new(len, flows, distances))
 }
 
@@ -138,6 +145,9 @@ fn tsplib(text: &str) -> Result<Tsp, FormatError> {
             if places.len() != len {
                 return Err(file(format!("{len} coordinates are expected, not {}", places.len())));
             }
+            if !places.iter().all(|(x, y)| x.abs() <= COORDINATE_MAX && y.abs() <= COORDINATE_MAX) {
+                return Err(file(format!("coordinates must be from -{COORDINATE_MAX} to {COORDINATE_MAX}")));
+            }
             let between =
                 |(one, other)| if one == other { 0 } else { distance(&kind, places[one], places[other]) };
             (0..len * len).map(|at| between((at / len, at % len))).collect()
@@ -145,7 +155,7 @@ fn tsplib(text: &str) -> Result<Tsp, FormatError> {
         "EXPLICIT" => {
             let format = header("EDGE_WEIGHT_FORMAT").unwrap_or_default();
             let (body, lines_before) = after("EDGE_WEIGHT_SECTION")?;
-            let read: Vec<i32> = numbers(body, lines_before).take(len * len).collect::<Result<_, _>>()?;
+            let read: Vec<i32> = numbers(body, lines_before).take(len * len + 1).collect::<Result<_, _>>()?;
             let matrix = whole(&format, len, &read);
             let is_symmetric =
                 |it: &Vec<i32>| (0..len * len).all(|at| it[at] == it[at % len * len + at / len]);
@@ -184,7 +194,7 @@ fn distance(kind: &str, one: (f64, f64), other: (f64, f64)) -> i32 {
     }
 }
 
-/// Expands a matrix of this format. `None` if there are too few numbers, or the format is unknown.
+/// Expands a matrix of this format. `None` if the count of numbers is wrong, or the format unknown.
 fn whole(format: &str, len: usize, read: &[i32]) -> Option<Vec<i32>> {
     // Which columns of a row are written.
     let columns = |row: usize| match format {
@@ -205,7 +215,7 @@ fn whole(format: &str, len: usize, read: &[i32]) -> Option<Vec<i32>> {
             }
         }
     }
-    Some(matrix)
+    read.next().is_none().then_some(matrix)
 }
 
 /// An undirected graph: `p edge N M` and `e A B`, or Matrix Market coordinates.
@@ -217,7 +227,7 @@ fn graph(text: &str) -> Result<Graph, FormatError> {
 /// The number of vertices, and the edges.
 fn edges(text: &str) -> Result<(usize, Vec<(u32, u32)>), FormatError> {
     let is_matrix = text.starts_with("%%MatrixMarket");
-    let (mut size, mut edges) = (None, Vec::new());
+    let (mut size, mut declared, mut edges) = (None, 0, Vec::new());
     for (number, line) in text.lines().enumerate() {
         let wrong = |problem: &str| FormatError::Line { line: number + 1, problem: problem.to_owned() };
         let mut words = line.split_whitespace();
@@ -238,7 +248,11 @@ fn edges(text: &str) -> Result<(usize, Vec<(u32, u32)>), FormatError> {
         }
         let mut next = || words.next().and_then(|it| it.parse::<usize>().ok());
         match (kind, next(), next(), size) {
-            ("p", Some(len), Some(_), None) => size = Some(checked_size(len, VERTICES_MAX)?),
+            ("p", Some(len), Some(second), None) => {
+                size = Some(checked_size(len, VERTICES_MAX)?);
+                // Matrix Market has rows, columns and entries.
+                declared = if is_matrix { next().unwrap_or(0) } else { second };
+            }
             ("e" | "a", Some(from), Some(to), Some(len)) => {
                 if !(1..=len).contains(&from) || !(1..=len).contains(&to) {
                     return Err(wrong("it names a vertex that does not exist"));
@@ -251,70 +265,13 @@ fn edges(text: &str) -> Result<(usize, Vec<(u32, u32)>), FormatError> {
         }
     }
     let len = size.ok_or_else(|| file("there is no line with the size: \"p edge VERTICES EDGES\""))?;
+    // Some DIMACS files count each edge in both directions, but list it once.
+    if edges.len() < declared && (is_matrix || has_direction(text) || 2 * edges.len() != declared) {
+        return Err(file(format!("it declares {declared} edges, but has {}: is it cut off?", edges.len())));
+    }
     Ok((len, edges))
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn files_of_public_libraries_are_read() {
-        let read = |kind, text: &str| read_instance("x", kind, text);
-        let qap = read(ProblemKind::Qap, "2\n\n0 3\n3 0\n\n0 5\n5 0\n").unwrap();
-        assert_eq!(qap.evaluate(&[0, 1]), Ok(30.0));
-        let tsp =
-            "DIMENSION : 3\nEDGE_WEIGHT_TYPE : EUC_2D\nNODE_COORD_SECTION\n1 0 0\n2 3.0 0\n3 0 4e0\nEOF\n";
-        assert_eq!(read(ProblemKind::Tsp, tsp).unwrap().evaluate(&[0, 1, 2]), Ok(12.0));
-        // burma14 and att48 of TSPLIB: the first distance of each.
-        let of = |kind: &str, one: &str, other: &str| {
-            let text = format!(
-                "DIMENSION: 3\nEDGE_WEIGHT_TYPE: {kind}\nNODE_COORD_SECTION\n1 {one}\n2 {other}\n3 {other}\nEOF\n"
-            );
-            read(ProblemKind::Tsp, &text).unwrap().evaluate(&[0, 1, 2])
-        };
-        assert_eq!(of("GEO", "16.47 96.10", "16.47 94.44"), Ok(2.0 * 153.0 + 1.0));
-        assert_eq!(of("ATT", "6734 1453", "2233 10"), Ok(2.0 * 1495.0));
-        for (format, numbers) in
-            [("UPPER_ROW", "3 4 5"), ("LOWER_DIAG_ROW", "0 3 0 4 5 0"), ("UPPER_DIAG_ROW", "0 3 4 0 5 0")]
-        {
-            let text = format!(
-                "DIMENSION: 3\nEDGE_WEIGHT_TYPE: EXPLICIT\nEDGE_WEIGHT_FORMAT: {format}\nEDGE_WEIGHT_SECTION\n{numbers}\nDISPLAY_DATA_SECTION\n1 2.5 3.5\nEOF\n"
-            );
-            assert_eq!(read(ProblemKind::Tsp, &text).unwrap().evaluate(&[0, 1, 2]), Ok(12.0), "{format}");
-        }
-        let dimacs = "c a triangle\np edge 3 3\ne 1 2\ne 2 3\ne 1 3\n";
-        assert_eq!(read(ProblemKind::Clique, dimacs).unwrap().evaluate(&[0, 1, 2]), Ok(3.0));
-        let matrix = "%%MatrixMarket matrix coordinate pattern symmetric\n% a path\n3 3 2\n2 1\n3 2\n";
-        assert_eq!(read(ProblemKind::Coloring, matrix).unwrap().evaluate(&[0, 1, 0]), Ok(2.0));
-    }
-
-    #[test]
-    fn links_have_the_direction_that_the_file_gives_them() {
-        for (text, directed) in [
-            ("%%MatrixMarket matrix coordinate pattern General\n", true),
-            ("%%MatrixMarket matrix coordinate pattern symmetric\n", false),
-            ("p sp 2 1\na 1 2 7\n", true),
-            ("p edge 2 1\ne 1 2\n", false),
-        ] {
-            assert_eq!(has_direction(text), directed, "{text}");
-        }
-    }
-
-    #[test]
-    fn errors_name_the_line() {
-        let error_of = |kind, text| read_instance("x", kind, text).unwrap_err().to_string();
-        assert_eq!(error_of(ProblemKind::Qap, "2\n0 1\n1 zero"), "line 3: \"zero\" is not a whole number");
-        assert!(error_of(ProblemKind::Qap, "2 0 1 1 0").contains("two matrices"));
-        assert!(
-            error_of(ProblemKind::Qap, "2 0 1 1 0 0 1 -2000000000 0").contains("from -1000000 to 1000000")
-        );
-        assert!(error_of(ProblemKind::Qap, "99999999").contains("its size"));
-        assert!(error_of(ProblemKind::Clique, "p edge 2 1\ne 1 3").starts_with("line 2: it names a vertex"));
-        assert!(error_of(ProblemKind::Clique, "e 1 2").contains("before the size"));
-        assert!(error_of(ProblemKind::Tsp, "DIMENSION: 5\nEDGE_WEIGHT_TYPE: XRAY1").contains("EUC_2D"));
-        let matrix = "DIMENSION: 2\nEDGE_WEIGHT_TYPE: EXPLICIT\nEDGE_WEIGHT_SECTION\n0 1\n1 zero";
-        assert_eq!(error_of(ProblemKind::Tsp, matrix), "line 5: \"zero\" is not a whole number");
-        assert!(error_of(ProblemKind::Table, "").contains("generated"));
-    }
-}
+#[path = "formats_tests.rs"]
+mod tests;

@@ -2,6 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use super::edit::Announcement;
 use super::project::of_invited;
@@ -136,15 +137,17 @@ impl Projects {
         Ok(projects.filter_map(|(_, project)| project.invitation_of(user, now)).collect())
     }
 
-    /// Accepts or declines an invitation. Returns the project if it was accepted.
+    /// Accepts or declines an invitation. Returns the project if it was accepted. The `expected`
+    /// role is needed to accept ownership: an invitation can be replaced after it was read.
     ///
     /// # Errors
-    /// If there is none (any more), or the project is full.
+    /// If there is none (any more), it is for another role, or the project is full.
     pub async fn answer_invitation(
         &self,
         actor: &Actor,
         id: RecordId<Project>,
         accept: bool,
+        expected: Option<ProjectRole>,
     ) -> Result<Option<Project>, ResearchError> {
         let (user, now) = (actor.user()?.to_owned(), self.now());
         let answer = move |project: &mut Project| {
@@ -153,6 +156,14 @@ impl Projects {
             // As if there was no such project: it may be private.
             let at = at.ok_or_else(|| ResearchError::NotFound(Project::KIND, id.to_string()))?;
             let Invited { user_id, name, role, .. } = project.invitations.remove(at);
+            if accept && expected.map_or(role == ProjectRole::Owner, |expected| expected != role) {
+                let text = format!("the invitation is for the role {}: send that as role", json!(role));
+                return Err(ResearchError::Conflict(text));
+            }
+            if accept && role == ProjectRole::Owner {
+                project.transfer_to(&user_id);
+                return Ok(());
+            }
             // A user who has become a member in another way keeps that role.
             match accept && project.role_of(Some(&user_id)).is_none() {
                 true => project.add_member(Collaborator { user_id, name, role }),

@@ -7,6 +7,7 @@ mod deletion;
 mod edit;
 mod invitations;
 mod members;
+mod ownership;
 mod project;
 
 use std::collections::HashSet;
@@ -117,11 +118,7 @@ impl Projects {
             visibility: Visibility::Private,
             internal_notes: None,
         };
-        project.apply(ProjectEdit {
-            name: Some(new.name.clone().unwrap_or_default()),
-            owner_id: None,
-            ..new
-        })?;
+        project.apply(ProjectEdit { name: Some(new.name.clone().unwrap_or_default()), ..new })?;
         let author = actor.clone();
         let plan = move |records: &RecordStore, view: &View| {
             project.follow_owner(profiles::profile(records, view, &project.owner_id).as_ref());
@@ -194,7 +191,7 @@ impl Projects {
     }
 
     /// Changes a project: editors what it says, administrators who may see it. Only its owner may
-    /// give it away.
+    /// give it away, to a member who accepts that.
     ///
     /// # Errors
     /// If a value is invalid, or the caller's role does not suffice.
@@ -204,13 +201,18 @@ impl Projects {
         id: RecordId<Project>,
         mut edit: ProjectEdit,
     ) -> Result<Project, ResearchError> {
-        edit.owner_id = edit.owner_id.map(|user| self.id_if_account(&user));
-        let least = match (&edit.owner_id, edit.visibility) {
+        let heir = edit.owner_id.take().map(|user| self.id_if_account(&user));
+        let least = match (&heir, edit.visibility) {
             (Some(_), _) => ProjectRole::Owner,
             (None, Some(_)) => ProjectRole::Admin,
             (None, None) => ProjectRole::Editor,
         };
-        self.edit(actor, id, ("project.update", least), move |project| project.apply(edit)).await
+        let who = actor.clone();
+        self.edit_and_announce(actor, id, ("project.update", least), move |records, project| {
+            project.apply(edit)?;
+            heir.map_or(Ok(edit::Announcement::default()), |heir| project.offer(records, &who, &heir))
+        })
+        .await
     }
 
     /// Deletes a project with its hypotheses and comments. Thousands of them take several commits,

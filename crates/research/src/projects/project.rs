@@ -123,7 +123,7 @@ pub struct ProjectEdit {
     pub visibility: Option<Visibility>,
     /// For members who may edit.
     pub internal_notes: Option<String>,
-    /// The member who owns it from now on.
+    /// The member who is invited to own it. An administrator of the server transfers it at once.
     pub owner_id: Option<String>,
 }
 
@@ -192,6 +192,7 @@ impl Project {
         self
     }
 
+    /// Applies an edit, except for its owner.
     pub(super) fn apply(&mut self, edit: ProjectEdit) -> Result<(), ResearchError> {
         let text = |field, text: String, least: usize, most: usize| match text.trim().chars().count() {
             length if (least..=most).contains(&length) => Ok(text.trim().to_owned()),
@@ -210,17 +211,6 @@ impl Project {
             self.internal_notes = Some(text("internalNotes", notes, 0, NOTES_MAX)?);
         }
         self.visibility = edit.visibility.unwrap_or(self.visibility);
-        if let Some(heir) = edit.owner_id {
-            let known = self.collaborators.iter().position(|it| it.user_id == heir || it.name == heir);
-            let known = known.ok_or_else(|| ResearchError::invalid("ownerId", "must be a member"))?;
-            self.collaborators
-                .iter_mut()
-                .filter(|it| it.role == ProjectRole::Owner)
-                .for_each(|it| it.role = ProjectRole::Admin);
-            self.collaborators[known].role = ProjectRole::Owner;
-            self.owner_id.clone_from(&self.collaborators[known].user_id);
-            self.collaborators.swap(0, known);
-        }
         Ok(())
     }
 }

@@ -4,7 +4,7 @@ use jobs::{Deduplication, JobId};
 use serde_json::json;
 use store::{Command, Transaction, View};
 
-use super::{RunRequest, Runs, work};
+use super::{RunRequest, Runs, retention, work};
 use crate::actor::Actor;
 use crate::domains::Domain;
 use crate::error::ResearchError;
@@ -40,7 +40,8 @@ impl Runs {
         instance: &'static str,
         machine: &str,
     ) -> Result<Option<JobId>, ResearchError> {
-        let runs = move |view: &View| view.keys(work::standard_index(algorithm, instance).as_bytes()).id();
+        let runs =
+            move |view: &View| view.keys(retention::standard_index(algorithm, instance).as_bytes()).id();
         loop {
             let before = runs(&self.records.view());
             let Some((first, last)) = self.board().missing_seeds(algorithm, instance, machine) else {

@@ -6,6 +6,7 @@ mod events;
 mod figures;
 mod instances;
 mod leaderboard;
+mod retention;
 mod run;
 mod standard;
 mod work;
@@ -201,7 +202,7 @@ impl Runs {
     /// The leaderboard of all domains. It is made anew only if a run was added or removed since.
     pub fn board(&self) -> Board {
         let view = self.records.view();
-        let runs = view.keys(work::STANDARD_RUNS.as_bytes());
+        let runs = view.keys(retention::STANDARD_RUNS.as_bytes());
         let content = runs.id();
         let mut cached = self.board.lock();
         if let Some(board) = cached.board.as_ref().filter(|board| board.content == content) {
@@ -218,7 +219,7 @@ impl Runs {
 
     /// Brings the runs that the leaderboard is made of up to date.
     fn read_standard(&self, view: &View, runs: &mut HashMap<RecordId<Run>, Run>) {
-        let keys = view.prefix(work::STANDARD_RUNS.as_bytes());
+        let keys = view.prefix(retention::STANDARD_RUNS.as_bytes());
         let ids = keys.filter_map(|(key, _)| RecordId::of_digits(key.rsplit(|byte| *byte == b':').next()?));
         let ids: HashSet<RecordId<Run>> = ids.collect();
         runs.retain(|id, _| ids.contains(id));

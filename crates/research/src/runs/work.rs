@@ -7,7 +7,7 @@ use std::thread;
 use futures_util::FutureExt;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use super::run::{Run, RunRequest};
 use super::{RUN_JOB, Runs};
@@ -38,15 +38,6 @@ impl Record for Measurement {
     const PREFIX: &'static str = "req";
 }
 
-/// Runs of an algorithm that are kept. The oldest go.
-const KEPT: usize = 2_000;
-
-/// Runs of the leaderboard that are kept for each algorithm and instance, whatever else is run.
-const STANDARD_KEPT: usize = 30;
-
-/// The index of the runs that can count on the leaderboard.
-pub(super) const STANDARD_RUNS: &str = "research:runs-standard:";
-
 /// The nice value of threads that run algorithms: everything else comes first.
 #[cfg(target_os = "linux")]
 const NICE: i32 = 10;
@@ -68,8 +59,10 @@ struct EvaluatedRun {
 }
 
 /// Runs an algorithm with each seed on a thread of its own, and sends what it finds. An evaluation
-/// can take longer than the run.
+/// can take longer than the run. The thread keeps its `place` until it ends, also if the job is
+/// cancelled.
 fn start(
+    place: OwnedSemaphorePermit,
     algorithm: &'static Algorithm,
     instance: Arc<Instance>,
     (seeds, budget): (std::ops::Range<u64>, Budget),
@@ -78,6 +71,7 @@ fn start(
     let cancelled = Arc::new(AtomicBool::new(false));
     let guard = CancelOnDrop(Arc::clone(&cancelled));
     let work = move || {
+        let _place = place;
         #[cfg(target_os = "linux")]
         // Only the priority is lost if it fails.
         let _ = rustix::process::nice(NICE);
@@ -96,13 +90,13 @@ fn start(
 /// Measures single runs outside of a job, for comparisons. Returns their objectives in the order of
 /// the seeds.
 pub(crate) async fn objectives(
-    places: &Semaphore,
+    places: &Arc<Semaphore>,
     algorithm: &'static Algorithm,
     instance: &Arc<Instance>,
     (seeds, budget): (std::ops::Range<u64>, Budget),
 ) -> Result<Vec<f64>, JobFailure> {
-    let _place = places.acquire().await;
-    let (_guard, mut found) = start(algorithm, Arc::clone(instance), (seeds, budget))?;
+    let place = Arc::clone(places).acquire_owned().await?;
+    let (_guard, mut found) = start(place, algorithm, Arc::clone(instance), (seeds, budget))?;
     let mut objectives = Vec::new();
     while let Some(run) = found.recv().await {
         objectives.push(run.objective?);
@@ -130,11 +124,12 @@ impl Runs {
         let instance = Arc::new(instance.map_err(|error| JobFailure::permanent(error.to_string()))?);
         let (hash, machine) = (instance.hash(), machine());
         let seeds = request.seed..request.seed.saturating_add(request.runs);
-        let _place = tokio::select! {
-            place = outbox::wait_for_room(&self.records).then(|()| self.places.acquire()) => place,
+        let places = Arc::clone(&self.places);
+        let place = tokio::select! {
+            place = outbox::wait_for_room(&self.records).then(|()| places.acquire_owned()) => place?,
             () = context.cancelled() => return Err(JobFailure::retry("the job was cancelled")),
         };
-        let (_guard, mut found) = start(algorithm, Arc::clone(&instance), (seeds, budget))?;
+        let (_guard, mut found) = start(place, algorithm, Arc::clone(&instance), (seeds, budget))?;
         let mut runs: Vec<Run> = Vec::new();
         loop {
             let next = tokio::select! {
@@ -173,38 +168,10 @@ impl Runs {
             "objectives": runs.iter().map(|run| run.objective).collect::<Vec<_>>(),
         });
         let can_count = generated(&instance.name).is_some() && budget == self.standard_budget();
-        let index = match can_count {
-            true => standard_index(algorithm.id, &instance.name),
-            false => records::index("runs-other", &records::name(algorithm.id)),
-        };
-        let mut effects =
-            self.kept(algorithm.id, (&index, if can_count { STANDARD_KEPT } else { KEPT }), &runs);
+        let mut effects = self.kept(&runs, can_count);
         effects.push(Command::delete(records::key(id).into_bytes()));
         Ok(JobReply { effects, ..JobReply::of(&summary)? })
     }
-
-    /// The commands that keep runs, and delete the oldest that have the same index.
-    fn kept(&self, algorithm: &str, (index, most): (&str, usize), runs: &[Run]) -> Vec<Command> {
-        let of_algorithm = records::index("runs-of", &records::name(algorithm));
-        let mut commands = Vec::new();
-        for run in runs {
-            commands.push(self.records.put(run.id, run));
-            commands.extend([index, &of_algorithm].map(|index| records::indexed(index, run.id)));
-        }
-        commands.extend(runs.iter().filter_map(|run| outbox::put(&self.records, &run.event())));
-        commands.extend(runs.last().and_then(|run| outbox::put_leaderboard(&self.records, run)));
-        let old = most.saturating_sub(runs.len());
-        for id in records::newest::<Run>(&self.records.view(), index, old, usize::MAX).ids {
-            commands.push(Command::delete(records::key(id).into_bytes()));
-            commands.extend([index, &of_algorithm].map(|index| records::unindexed(index, id)));
-        }
-        commands
-    }
-}
-
-/// The part of [`STANDARD_RUNS`] with the runs of an algorithm on an instance.
-pub(super) fn standard_index(algorithm: &str, instance: &str) -> String {
-    format!("{STANDARD_RUNS}{}:", records::name(&format!("{algorithm} {instance}")))
 }
 
 /// The processor and how many there are: times from different machines are not compared.
@@ -219,6 +186,7 @@ pub(super) fn machine() -> String {
 /// Keeps runs as if this server had measured them.
 #[cfg(test)]
 pub(crate) async fn insert_runs(of: &Runs, runs: &[Run]) {
-    let put = |run: &Run| [of.records.put(run.id, run), records::indexed(STANDARD_RUNS, run.id)];
+    let put =
+        |run: &Run| [of.records.put(run.id, run), records::indexed(super::retention::STANDARD_RUNS, run.id)];
     of.records.write(runs.iter().flat_map(put).collect()).await.unwrap();
 }

@@ -28,8 +28,10 @@ pub struct Milestone {
     pub cost: f64,
 }
 
-/// Evaluations between two looks at the clock.
-const CLOCK_EVERY: u64 = 1_024;
+/// The most evaluations between two looks at the clock. Their number doubles from 1 while they take
+/// less than [`LOOK_INTERVAL`]: one evaluation of a large instance can take milliseconds.
+const STRIDE_MAX: u64 = 1_024;
+const LOOK_INTERVAL: Duration = Duration::from_millis(1);
 
 /// The most milestones that are kept. Beyond that, every second one goes.
 const MILESTONES_MAX: usize = 64;
@@ -41,7 +43,10 @@ pub(crate) struct Search<'a> {
     budget: Budget,
     started: Instant,
     evaluations: u64,
-    next_look: u64,
+    /// The evaluations and the time at the last look at the clock.
+    last_look: (u64, Duration),
+    /// Evaluations from there to the next look.
+    stride: u64,
     is_over: bool,
     cancelled: &'a AtomicBool,
     best: Option<(f64, Vec<u32>)>,
@@ -55,7 +60,8 @@ impl<'a> Search<'a> {
             budget,
             started: Instant::now(),
             evaluations: 0,
-            next_look: CLOCK_EVERY,
+            last_look: (0, Duration::ZERO),
+            stride: 1,
             is_over: false,
             cancelled,
             best: None,
@@ -69,9 +75,12 @@ impl<'a> Search<'a> {
         if self.budget.evaluations != 0 && self.evaluations >= self.budget.evaluations {
             self.is_over = true;
         }
-        if self.evaluations >= self.next_look {
-            self.next_look = self.evaluations + CLOCK_EVERY;
-            let late = self.started.elapsed() >= Duration::from_millis(self.budget.time_ms);
+        if self.evaluations >= self.last_look.0 + self.stride {
+            let elapsed = self.started.elapsed();
+            let is_fast = elapsed < self.last_look.1 + LOOK_INTERVAL;
+            self.stride = if is_fast { STRIDE_MAX.min(2 * self.stride) } else { 1 };
+            self.last_look = (self.evaluations, elapsed);
+            let late = elapsed >= Duration::from_millis(self.budget.time_ms);
             self.is_over |= late || self.cancelled.load(Ordering::Relaxed);
         }
         !self.is_over

@@ -60,6 +60,15 @@ fn a_run_ends_in_time_and_when_it_is_cancelled() {
 }
 
 #[test]
+fn a_run_of_slow_evaluations_ends_after_the_first_that_is_late() {
+    let instance = generated("tsp-grid-400").unwrap();
+    let greedy = algorithm_by_id("greedy").unwrap();
+    let late = greedy.run(&instance, 1, Budget { time_ms: 0, evaluations: 0 }, &AtomicBool::new(false));
+    let cancelled = greedy.run(&instance, 1, budget(0), &AtomicBool::new(true));
+    assert_eq!([late, cancelled].map(|found| found.unwrap().evaluations), [1, 1]);
+}
+
+#[test]
 fn good_algorithms_find_planted_solutions() {
     let running = AtomicBool::new(false);
     let gap = |id: &str, name: &str, evaluations| {

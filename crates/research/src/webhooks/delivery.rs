@@ -57,6 +57,14 @@ pub struct Delivery {
     pub at: Time,
 }
 
+impl Delivery {
+    /// Whether no further attempt follows.
+    pub(super) fn has_ended(&self) -> bool {
+        let is_not_sent = self.error.as_ref().is_some_and(|error| error.starts_with(NOT_SENT));
+        self.delivered || self.attempts >= ATTEMPTS || is_not_sent
+    }
+}
+
 impl Record for Delivery {
     const KIND: &'static str = "delivery";
     const PREFIX: &'static str = "msg";
@@ -66,6 +74,9 @@ impl Record for Delivery {
 /// How long a receiver may take, and how long deliveries are remembered.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const KEPT_MS: u64 = 30 * 86_400_000;
+
+/// How the error of a delivery begins whose webhook may no longer be called.
+const NOT_SENT: &str = "not sent";
 
 /// The deliveries of a webhook.
 pub(super) fn deliveries_of(webhook: RecordId<Webhook>) -> String {
@@ -142,8 +153,10 @@ impl Webhooks {
         drop(view);
         let (Some(webhook), Some(delivery)) = (webhook, known) else { return Ok(JobReply::default()) };
         if let Some(reason) = self.why_not_called(&webhook, requested) {
-            let delivery = Delivery { error: Some(format!("not sent: {reason}")), ..delivery };
-            self.records.write(vec![self.remembered(id, &delivery)]).await?;
+            let delivery = Delivery { error: Some(format!("{NOT_SENT}: {reason}")), ..delivery };
+            let mut commands = self.displaced_by(id, &delivery);
+            commands.push(self.remembered(id, &delivery));
+            self.records.write(commands).await?;
             return Ok(JobReply::default());
         }
         let (now, started) = (self.records.store.now_ms(), Instant::now());
@@ -161,7 +174,8 @@ impl Webhooks {
         (delivery.delivered, delivery.attempts, delivery.at) = (delivered, attempts, Time(now));
         delivery.took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
         let mut commands = vec![self.remembered(id, &delivery)];
-        if delivered || attempts >= ATTEMPTS {
+        if delivery.has_ended() {
+            commands.extend(self.displaced_by(id, &delivery));
             commands.push(self.records.amend(id, move |webhook: &mut Webhook| {
                 if webhook.count(delivered) {
                     tracing::warn!(webhook = %id, "a webhook is disabled: its deliveries fail");

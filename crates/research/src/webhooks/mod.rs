@@ -3,6 +3,7 @@
 
 mod address;
 mod delivery;
+mod history;
 pub(crate) mod outbox;
 mod webhook;
 
@@ -192,6 +193,7 @@ impl Webhooks {
         let view = self.records.view();
         let webhook = self.own(&view, actor, id)?;
         self.check_delivers(&webhook)?;
+        history::check_room(&view, id)?;
         let (event, body) = match delivery {
             None => {
                 let now = Time(self.records.store.now_ms());

@@ -94,7 +94,7 @@ impl UniverseEngine {
             _ if sources.contains(&target) => "a universe cannot be merged into itself".to_owned(),
             _ => return Ok(()),
         };
-        Err(UniverseError::Invalid { place: "sourceIds", text })
+        Err(UniverseError::Invalid { place: "sources", text })
     }
 
     /// Returns the state of a source and the merge base: its lowest common ancestor with the

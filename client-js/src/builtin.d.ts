@@ -947,14 +947,14 @@ export interface BuiltinMethods {
   }; answer: KvWatch };
   /** Returns the token bucket of a client for a rate limit policy. */
   "limits:get": { params: {
-    /** The client that the bucket belongs to: "user:ID", "name:NAME", "address:ADDRESS" or "all". */
+    /** The client that the bucket belongs to: "user:ID", "user:ID@ADDRESS", "name:NAME", "address:ADDRESS" or "all". */
     client: string;
     /** The name of the rate limit policy. */
     policy: string;
   }; answer: BucketState };
   /** Refills the token bucket of a client for a rate limit policy. */
   "limits:reset": { params: {
-    /** The client that the bucket belongs to: "user:ID", "name:NAME", "address:ADDRESS" or "all". */
+    /** The client that the bucket belongs to: "user:ID", "user:ID@ADDRESS", "name:NAME", "address:ADDRESS" or "all". */
     client: string;
     /** The name of the rate limit policy. */
     policy: string;

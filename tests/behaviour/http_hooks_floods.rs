@@ -1,10 +1,11 @@
 //! One client cannot take the HTTP hooks from the others, or get past the limits to them.
 
-use std::sync::{Arc, Mutex, mpsc};
+use std::sync::{Arc, mpsc};
 
 use helios::base::DurationOption;
 use helios::client::{Client, ClientOptions};
 use helios::hub::NamespaceOptions;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use crate::http_hooks::{application, server};
@@ -18,8 +19,8 @@ async fn a_call_does_not_wait_for_the_whole_backlog_of_another_session() {
     let (released, arrived) = (Mutex::new(released), Arc::new(Mutex::new(Vec::new())));
     let order = Arc::clone(&arrived);
     let (address, _) = application(move |event| {
-        order.lock().unwrap().push(event["payload"].clone());
-        let _ = released.lock().unwrap().recv();
+        order.lock().push(event["payload"].clone());
+        let _ = released.lock().recv();
         (200, json!({}))
     });
     let server = server(address, |config| {
@@ -30,14 +31,14 @@ async fn a_call_does_not_wait_for_the_whole_backlog_of_another_session() {
         greedy.send_request("chat:send", Some(&json!({}))).await.unwrap();
     }
     let in_flight = || server.connection_metrics().in_flight.get();
-    until("all wait", || in_flight() == 400 && arrived.lock().unwrap().len() == 128).await;
+    until("all wait", || in_flight() == 400 && arrived.lock().len() == 128).await;
     modest.send_request("chat:send", Some(&json!({ "modest": true }))).await.unwrap();
     until("it waits too", || in_flight() == 401).await;
     for more in 1..=100 {
         release.send(()).unwrap();
-        until("the next one is posted", || arrived.lock().unwrap().len() == 128 + more).await;
+        until("the next one is posted", || arrived.lock().len() == 128 + more).await;
     }
-    assert!(arrived.lock().unwrap().iter().any(|payload| payload["modest"] == true));
+    assert!(arrived.lock().iter().any(|payload| payload["modest"] == true));
 }
 
 #[tokio::test]

@@ -35,11 +35,10 @@ impl Bulkhead {
         BulkheadPermit { _permit: self.share_of(caller).acquire_owned().await.ok() }
     }
 
-    /// Waits until all places of the caller are free, and takes them. It keeps its place in their
-    /// order. There must be fewer than 2³².
-    pub async fn acquire_all(&self, caller: impl Hash) -> BulkheadPermit {
+    /// Waits until all places of the caller are free. There must be fewer than 2³².
+    pub async fn wait_until_idle(&self, caller: impl Hash) {
         let all = u32::try_from(self.per_caller).unwrap_or(u32::MAX);
-        BulkheadPermit { _permit: self.share_of(caller).acquire_many_owned(all).await.ok() }
+        drop(self.share_of(caller).acquire_many_owned(all).await);
     }
 
     /// Takes a place of the caller, if one is free.

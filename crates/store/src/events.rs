@@ -72,7 +72,7 @@ pub(super) fn rotation_failed(reason: &str) {
     warn!(reason, "a new log segment cannot be started; the old one stays in use");
 }
 
-/// A request was executed. Counts the commands that a limit has refused.
+/// Counts the expired keys that a commit has deleted.
 pub(super) fn committed(metrics: &AtlasMetrics, commit: &CommitRecord) {
     let expired =
         commit.changes.iter().filter(|it| matches!(it, Change::Delete { expired: true, .. })).count();
@@ -81,6 +81,7 @@ pub(super) fn committed(metrics: &AtlasMetrics, commit: &CommitRecord) {
     }
 }
 
+/// A request was executed. Counts the commands that a limit has refused.
 pub(super) fn refused(metrics: &AtlasMetrics, done: &WorkResult) {
     match done {
         WorkResult::One(Err(refusal)) | WorkResult::Commit(CommitOutcome::Refused { refusal, .. }) => {

@@ -230,6 +230,7 @@ pub(crate) struct RolesSetParams {
 pub(crate) struct LimitBucket {
     /// The name of the rate limit policy.
     pub(crate) policy: String,
-    /// The client that the bucket belongs to: "user:ID", "name:NAME", "address:ADDRESS" or "all".
+    /// The client that the bucket belongs to: "user:ID", "user:ID@ADDRESS", "name:NAME",
+    /// "address:ADDRESS" or "all".
     pub(crate) client: String,
 }

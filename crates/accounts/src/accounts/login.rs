@@ -206,7 +206,7 @@ impl Accounts {
     ) -> Result<User, AccountError> {
         let known = KnownNetworks::read(&self.view(), name, self.now_ms())?.contains(caller.address);
         let attempt = || self.0.throttle.attempt(&fold_name(name), caller.address, known, self.now_ms());
-        let (attempt, _turn) = self.0.throttle.in_turn(caller.address, attempt).await?;
+        let (attempt, _running) = self.0.throttle.begin(caller.address, attempt).await?;
         let user = self.user_by_name(name)?;
         let hash = user.as_ref().map(|user| user.password_hash.clone());
         let hasher = self.0.hasher.for_caller(caller);

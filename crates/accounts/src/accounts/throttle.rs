@@ -25,7 +25,9 @@ pub(super) struct LoginThrottle {
     attempts: u64,
     interval_ms: u64,
     buckets: Mutex<BoundedTable<u64, TokenBucket>>,
-    /// The attempts of each network that are being verified.
+    /// The attempts of a network begin one after the other, so that one can wait for the others.
+    entering: Bulkhead,
+    /// The attempts of each network that are being verified. It only counts them.
     running: Bulkhead,
 }
 
@@ -54,27 +56,27 @@ impl Drop for QueuedAttempt<'_> {
 
 impl LoginThrottle {
     pub(super) fn new(attempts: u64, interval_ms: u64) -> Self {
-        let running =
-            Bulkhead::new(usize::from(u16::try_from(attempts).ok().filter(|it| *it > 0).unwrap_or(u16::MAX)));
-        Self { attempts, interval_ms, buckets: Mutex::new(BoundedTable::new(BUCKETS_MAX)), running }
+        let (entering, running) = (Bulkhead::new(1), Bulkhead::new(u16::MAX.into()));
+        Self { attempts, interval_ms, buckets: Mutex::new(BoundedTable::new(BUCKETS_MAX)), entering, running }
     }
 
-    /// Makes an `attempt` at the turn of its network, which lasts until the permit is dropped.
-    /// Attempts count as failed while they are verified, so a refusal is final only once no other
-    /// of that network is running.
-    pub(super) async fn in_turn(
+    /// Makes an `attempt`, which is running until the permit is dropped. Running attempts count as
+    /// failed, so a refusal is final only once those of its network have ended.
+    pub(super) async fn begin(
         &self,
         address: Option<IpAddr>,
         attempt: impl Fn() -> Result<LoginAttempt, AccountError>,
     ) -> Result<(LoginAttempt, BulkheadPermit), AccountError> {
         let network = address.map(network);
-        let turn = self.running.acquire(network).await;
+        let _entering = self.entering.acquire(network).await;
+        let running = self.running.acquire(network).await;
         if let Ok(allowed) = attempt() {
-            return Ok((allowed, turn));
+            return Ok((allowed, running));
         }
-        drop(turn);
-        let alone = self.running.acquire_all(network).await;
-        Ok((attempt()?, alone))
+        drop(running);
+        self.running.wait_until_idle(network).await;
+        let running = self.running.acquire(network).await;
+        Ok((attempt()?, running))
     }
 
     /// Takes a token from each bucket, before the password is verified. If the user is `known` in

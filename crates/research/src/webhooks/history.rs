@@ -14,8 +14,8 @@ const KEPT_BYTES_MAX: usize = 8 << 20;
 /// Deliveries beyond those that are read when one ends. More than one, so that they become fewer.
 const EXAMINED_MAX: usize = 32;
 
-/// Checks that a webhook has room for a delivery that is requested by hand: a short request copies
-/// a long body, and only deliveries that have ended make room.
+/// Checks that a webhook has room for a redelivery: its short request copies a long body, and only
+/// deliveries that have ended make room.
 pub(super) fn check_room(view: &View, webhook: RecordId<Webhook>) -> Result<(), ResearchError> {
     let prefix = deliveries_of(webhook);
     let newest = records::newest::<Delivery>(view, &prefix, 0, KEPT_MAX).ids;
@@ -23,7 +23,7 @@ pub(super) fn check_room(view: &View, webhook: RecordId<Webhook>) -> Result<(), 
     match values.map(Value::len).sum::<usize>() <= 2 * KEPT_BYTES_MAX {
         true => Ok(()),
         false => Err(ResearchError::Full(
-            "the webhook has more than 8 MiB of deliveries that have not ended: try again later".to_owned(),
+            "the webhook has more than 8 MiB of deliveries that wait or were cancelled".to_owned(),
         )),
     }
 }

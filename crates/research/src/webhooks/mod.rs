@@ -193,7 +193,6 @@ impl Webhooks {
         let view = self.records.view();
         let webhook = self.own(&view, actor, id)?;
         self.check_delivers(&webhook)?;
-        history::check_room(&view, id)?;
         let (event, body) = match delivery {
             None => {
                 let now = Time(self.records.store.now_ms());
@@ -202,6 +201,7 @@ impl Webhooks {
             }
             Some(delivery) => {
                 let known = self.delivery(&view, id, delivery)?;
+                history::check_room(&view, id)?;
                 (known.event, known.body)
             }
         };

@@ -79,6 +79,10 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
         // Others may be about to make the first one.
         let started = started.get_or_insert_with(Instant::now);
         if let Some(left) = patience.checked_sub(started.elapsed()).filter(|left| !left.is_zero()) {
+            tokio::select! {
+                () = show_last_backup(Arc::clone(&options), store.clone(), &metrics) => {}
+                () = store.ended() => return,
+            }
             // Whose turn it is may be known sooner.
             wait = left.min(RETRY);
             continue;
@@ -129,6 +133,32 @@ pub async fn run_schedule<Patience: Future<Output = Duration>>(
     }
 }
 
+/// Puts the last backup into the metrics, while it is not the turn of this node to make one.
+async fn show_last_backup(options: Arc<BackupOptions>, store: Store, metrics: &BackupMetrics) {
+    let (done, listed) = oneshot::channel();
+    let (now, source) = (time_by(store.clock()), BackupSource::Store(store));
+    let list = move || drop(done.send(Backups::open(&options).and_then(|all| survey(&all, &source, now))));
+    // A failure is reported at its turn.
+    let _ = std::thread::Builder::new().name("backup".into()).spawn(list);
+    if let Ok(Ok((last, unmanaged))) = listed.await {
+        metrics.last.set(last.map_or(0, |(at, _)| at.as_second()));
+        metrics.unmanaged.set(unmanaged as i64);
+    }
+}
+
+/// Returns the time of the last backup of a source and whether it is damaged, and the number of
+/// backups that the source does not manage.
+fn survey(
+    backups: &Backups,
+    source: &BackupSource,
+    now: Timestamp,
+) -> Result<(Option<(Timestamp, bool)>, usize), BackupError> {
+    let (own, others): (Vec<_>, Vec<_>) = backups.list()?.into_iter().partition(|name| source.manages(name));
+    let made = own.iter().filter_map(|name| Some((time_of(name)?, name.ends_with(DAMAGED))));
+    // Those from the future were made when the clock was wrong.
+    Ok((made.filter(|(at, _)| *at <= now).max(), others.len()))
+}
+
 /// How long to sleep if the last backup has this age. The patience of a node may end early: nodes
 /// that slept through all of it would wake together, and each make a backup.
 fn until_next_check(age: Duration, every: Duration, patience: Duration) -> Duration {
@@ -155,17 +185,11 @@ fn back_up_if_due(
 ) -> Result<Made, BackupError> {
     let backups = Backups::open(options)?;
     let now = time_by(clock);
-    let (own, others): (Vec<_>, Vec<_>) = backups.list()?.into_iter().partition(|name| source.manages(name));
-    // Those from the future were made when the clock was wrong.
-    let last = own
-        .iter()
-        .filter_map(|name| Some((time_of(name)?, name.ends_with(DAMAGED))))
-        .filter(|(at, _)| *at <= now)
-        .max();
+    let (last, unmanaged) = survey(&backups, source, now)?;
     if let Some((at, is_damaged)) = last
         && Duration::try_from(now.duration_since(at)).unwrap_or_default() < every
     {
-        return Ok(Made { at, is_damaged, new: None, prune_error: None, unmanaged: others.len() });
+        return Ok(Made { at, is_damaged, new: None, prune_error: None, unmanaged });
     }
     // Incomplete backups may hold the disk space that this one needs.
     if let Err(error) = backups.delete_leftovers(now) {
@@ -175,7 +199,7 @@ fn back_up_if_due(
     let at = time_of(&new.name).unwrap_or(now);
     // Others may have been made by hand meanwhile.
     let prune_error = backups.keep_newest(source, options.keep, at.max(time_by(clock))).err();
-    Ok(Made { at, is_damaged: new.problem.is_some(), new: Some(new), prune_error, unmanaged: others.len() })
+    Ok(Made { at, is_damaged: new.problem.is_some(), new: Some(new), prune_error, unmanaged })
 }
 
 #[cfg(test)]

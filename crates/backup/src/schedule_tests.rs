@@ -52,3 +52,20 @@ fn a_store_that_is_opened_again_leaves_the_files_of_a_running_upload() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_node_that_waits_for_its_turn_knows_the_last_backup() {
+    let home = tempfile::tempdir().unwrap();
+    let data = StoreOptions { data_dir: home.path().join("data"), ..Default::default() };
+    let (store, every) = (Store::open(&data, StoreDeps::default()).unwrap(), Duration::from_secs(3_600));
+    let to = home.path().join("backups").display().to_string();
+    let options = BackupOptions { to, every: base::DurationOption::secs(3_600), ..Default::default() };
+    let source = BackupSource::Store(store.clone());
+    let made = back_up_if_due((&options, every), store.clock(), &source, &data.data_dir).unwrap();
+    tokio::spawn(run_schedule(options, store.clone(), move || async move { every }));
+    let began = Instant::now();
+    while last_backup(store.metrics()) != Some(made.at.as_second() as u64 * 1_000) {
+        assert!(began.elapsed() < Duration::from_secs(30));
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+}

@@ -21,7 +21,8 @@ pub struct StoreOptions {
     pub sync_mode: SyncMode,
     /// The longest period of recent writes that a power failure may lose in the mode "interval".
     pub sync_interval: DurationOption,
-    /// Time between snapshots, if anything has changed; 0s switches it off.
+    /// Time between snapshots, if anything has changed; 0s switches it off. A cluster follows
+    /// cluster.log_bytes_max instead of the options snapshot_*.
     pub snapshot_interval_time: DurationOption,
     /// Commits between snapshots; 0 switches it off.
     pub snapshot_interval_cmds: u64,

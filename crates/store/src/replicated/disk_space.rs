@@ -30,6 +30,7 @@ impl Replica {
     /// second: in between, only its own writes are counted. Blocks the thread.
     pub fn measure_disk(&self, log: &ReplicatedLog, of_quorum: Option<u64>) -> Option<u64> {
         let shared = &self.0.shared;
+        shared.atlas.aof_size_bytes.set(log.file_bytes() as i64);
         // The room for a snapshot is set aside already: its file must not count a second time.
         let is_saving = || self.saving_bytes().is_some();
         if is_saving() {

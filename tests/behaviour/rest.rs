@@ -168,6 +168,8 @@ async fn a_version_that_is_said_must_be_the_one() {
         assert_eq!(ask("GET", None, ("if-none-match", known.clone())).await.status, 304, "{known}");
     }
     assert_eq!(ask("PUT", one.clone(), ("if-none-match", tag.clone())).await.status, 412, "it still has it");
+    let lines = [("if-none-match", "\"1\""), ("if-none-match", &tag)];
+    assert_eq!(call(&server, "PUT", "/api/v1/kv/a", &token, one.as_ref(), &lines).await.status, 412);
     assert_eq!(ask("PUT", one.clone(), ("if-none-match", "\"1\", \"2\"".into())).await.status, 200);
     let tag = ask("GET", None, ("accept", "*/*".into())).await.headers["etag"].clone();
     assert_eq!(ask("PUT", one.clone(), ("if-match", format!("\"1\", {tag}"))).await.status, 200);

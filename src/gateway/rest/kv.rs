@@ -150,8 +150,10 @@ fn ttl_ms(rest: &RestRequest, seconds: u64) -> Result<u64, RestError> {
     }
 }
 
+/// A header that is a list, which may be spread over several lines.
 fn header(rest: &RestRequest, name: &HeaderName) -> Option<String> {
-    rest.request.headers().get(name).map(|value| value.to_str().unwrap_or_default().trim().to_owned())
+    let lines = rest.request.headers().get_all(name).map(|line| line.to_str().unwrap_or_default().trim());
+    Some(Vec::from_iter(lines)).filter(|lines| !lines.is_empty()).map(|lines| lines.join(","))
 }
 
 /// The precondition of a change (RFC 9110 §13.1): the key must have one of these versions

@@ -213,20 +213,19 @@ impl KeyRules {
     }
 
     /// Returns the first key after an unreadable one that could be readable. All keys of a
-    /// namespace have the same rule; with the rule `owner`, only the caller's own keys match.
+    /// namespace have the same rule, except those of nested ones; with the rule `owner`, only the
+    /// caller's own keys match.
     fn next_readable(&self, principal: &Principal, stored: &[u8]) -> Vec<u8> {
         let next_key = || [stored, b"\0"].concat();
         let key = String::from_utf8_lossy(stored.strip_prefix(SPACE.as_bytes()).unwrap_or(stored));
         let Some((name, rules, _)) = self.of(&key) else { return next_key() };
         let inside = format!("{name}:");
-        // A nested namespace has its own rules, so nothing can be skipped.
-        if self.0.keys().any(|other| other.starts_with(&inside)) {
-            return next_key();
-        }
         let place = |text: String| [SPACE.as_bytes(), text.as_bytes()].concat();
         let own = principal.name().filter(|_| rules.read == KvAccess::Owner);
-        let own = own.map(|own| [place(format!("{inside}{own}")), place(format!("{inside}{own}:"))]);
-        let ahead = own.into_iter().flatten().find(|own| own.as_slice() > stored);
+        let own = own.into_iter().flat_map(|own| [format!("{inside}{own}"), format!("{inside}{own}:")]);
+        let nested =
+            self.0.keys().filter(|other| other.starts_with(&inside)).map(|other| format!("{other}:"));
+        let ahead = own.chain(nested).map(place).filter(|start| start.as_slice() > stored).min();
         // The semicolon is the character after the colon, so this is the end of the namespace.
         ahead.unwrap_or_else(|| place(format!("{name};")))
     }
@@ -275,6 +274,23 @@ mod tests {
             assert_eq!(may(&ann, key), (mine, mine), "{key}");
             assert_eq!(may(&nobody, key), (false, false), "{key}");
             assert_eq!(may(&root, key), (true, true), "{key}");
+        }
+    }
+
+    #[test]
+    fn a_scan_jumps_from_an_unreadable_key_to_the_next_nested_namespace() {
+        let mut options = KvOptions::default();
+        for (name, read) in
+            [("a", KvAccess::Owner), ("a:open", KvAccess::Everyone), ("a:x", KvAccess::Nobody)]
+        {
+            options.namespaces.insert(name.into(), KvNamespaceOptions { read, write: KvAccess::Nobody });
+        }
+        let (rules, ann) = (KeyRules::new(&options), Principal::named("ann", []));
+        for (key, next) in
+            [("a:1", "a:ann"), ("a:bob", "a:open:"), ("a:p", "a:x:"), ("a:x:1", "a:x;"), ("a:y", "a;")]
+        {
+            let [key, next] = [key, next].map(|it| format!("{SPACE}{it}").into_bytes());
+            assert_eq!(rules.next_readable(&ann, &key), next);
         }
     }
 }

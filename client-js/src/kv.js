@@ -128,7 +128,8 @@ export class KeyValue {
  * A copy of all keys with a prefix that is kept up to date, also across lost connections and server restarts.
  *
  * Event `change` reports each entry when it is loaded, and then every change in order. If the client was away for longer than the
- * server keeps changes, it reports the differences.
+ * server keeps changes, or its permissions change while it is connected, it reports the differences. A logout empties it, and ends
+ * it with `PERMISSION_DENIED` unless anonymous clients may watch.
  */
 export class KeyWatch {
   /**
@@ -148,7 +149,9 @@ export class KeyWatch {
     this.position = null;
     /** Changes that arrive while the entries are loaded. @type {any[] | null} */
     this.buffer = null;
-    /** Incremented with each registration, which replaces the previous one. */
+    /** Whether a rescan waits for the current registration or load. */
+    this.isStale = false;
+    /** Incremented with each registration or rescan, which replaces the previous one. */
     this.attempt = 0;
     this.ended = false;
     /** Why the server has ended the watch. @type {Error | null} */
@@ -160,7 +163,15 @@ export class KeyWatch {
       this.settle = (error) => (error ? reject(error) : resolve());
     });
     this.ready.catch(() => {});
+    let user = client.account?.user;
     this.off = [
+      client.events.on('account', (event) => {
+        // What one account has read must not be shown to the next, also without a connection.
+        if (user) this.clear(Infinity);
+        user = event.user;
+        this.reload();
+      }),
+      client.on('auth:changed', () => void this.rescan()),
       client.on('kv:changes', (event) => void (event.watch === this.number && this.handleChanges(event))),
       client.on('kv:ended', (event) => void (event.watch === this.number && this.handleEnded(event))),
     ];
@@ -245,6 +256,7 @@ export class KeyWatch {
     try {
       const page = await this.client.request('kv:watch', position ? { ...scope, from: position } : { ...scope, limit: PAGE }, options);
       if (!position) await this.load(page, attempt);
+      else if (this.isStale) this.rescan();
     } catch (/** @type {any} */ error) {
       if (attempt !== this.attempt) return;
       if (error.code === 'POSITION_LOST') {
@@ -280,7 +292,11 @@ export class KeyWatch {
     /** @type {Map<string, Entry>} */
     const loaded = new Map();
     for (;;) {
-      for (const { key, value, version } of page.entries) loaded.set(key, { value, version });
+      for (const entry of page.entries) {
+        const whole = entry.valueOmitted ? await this.fetch(entry, entry) : entry;
+        if (attempt !== this.attempt) return;
+        if (whole) loaded.set(entry.key, { value: whole.value, version: whole.version });
+      }
       if (!page.cursor) break;
       const query = { ...this.scope, cursor: page.cursor, limit: PAGE };
       page = await this.client.request('kv:scan', query, { idempotent: true, timeout: 0 });
@@ -294,12 +310,57 @@ export class KeyWatch {
       const known = before.get(key);
       if (known?.version !== version || JSON.stringify(known.value) !== JSON.stringify(value)) this.events.emit('change', { key, value, deleted: false });
     }
+    // A listener may have logged out.
+    if (attempt !== this.attempt) return;
     const buffered = this.buffer ?? [];
     this.buffer = null;
     this.position = position;
-    for (const event of buffered) this.handleChanges(event);
+    for (const event of buffered) if (event.watch === this.number && !this.ended) this.handleChanges(event);
+    if (this.isStale) this.rescan();
     this.settle(null);
     this.events.emit('load', undefined);
+  }
+
+  /**
+   * Reads one entry, which may be larger than a page.
+   * @param {{ key: string }} entry
+   * @param {unknown} refused what it returns if the entry may not be read, or is too large for a message
+   * @returns {Promise<any>} null if there is none
+   */
+  fetch({ key }, refused) {
+    return this.client.request('kv:get', { key }, { idempotent: true, timeout: 0 }).catch((error) => {
+      if (!['PERMISSION_DENIED', 'RESPONSE_TOO_LARGE'].includes(error.code)) throw error;
+      return refused;
+    });
+  }
+
+  /** Loads all entries again while the watch goes on, so that it misses no message, and no loss of a permission. */
+  async rescan() {
+    const { client, scope, position } = this;
+    this.isStale = this.number === null || this.buffer !== null;
+    if (this.isStale || this.ended) return;
+    const attempt = (this.attempt += 1);
+    this.position = null;
+    this.buffer = [];
+    try {
+      const page = 'key' in scope
+        ? { entries: [await this.fetch(scope, null)].filter(Boolean) }
+        : await client.request('kv:scan', { ...scope, limit: PAGE }, { idempotent: true, timeout: 0 });
+      await this.load({ ...page, position }, attempt);
+    } catch {
+      if (attempt === this.attempt) this.reload();
+    }
+  }
+
+  /** Replaces the watch by one that begins with all entries. */
+  reload() {
+    if (this.ended) return;
+    this.position = null;
+    this.attempt += 1;
+    // What the previous watch still sends is dropped with this buffer.
+    this.buffer = [];
+    this.registration.current = null;
+    if (this.client.state === 'connected') this.registration.run();
   }
 
   /** @param {any} event */
@@ -307,13 +368,19 @@ export class KeyWatch {
     if (this.buffer) return void this.buffer.push(event);
     this.position = event.position;
     const { revision: version } = event;
+    // If a commit is too large for a message, all its values are omitted, also the small ones.
+    const isIncomplete = event.changes.length > 1 && event.changes.some((/** @type {any} */ it) => it.op === 'set' && it.valueOmitted);
+    const { attempt } = this;
     for (const { op, key, value } of event.changes) {
-      if (op === 'set') this.set(key, { value, version });
+      // A listener may have logged out.
+      if (attempt !== this.attempt) return;
+      if (op === 'set' && !isIncomplete) this.set(key, { value, version });
       else if (op === 'delete') this.delete(key, version);
-      else if (op === 'clear') for (const each of [...this.entries.keys()]) this.delete(each, version);
+      else if (op === 'clear') this.clear(version);
       else if (op === 'emit') this.events.emit('message', { key, value });
       else if (op === 'expire') this.touch(key, version);
     }
+    if (isIncomplete) this.rescan();
   }
 
   /** @param {{ reason: string }} event */
@@ -346,6 +413,11 @@ export class KeyWatch {
     this.events.emit('change', { key, value: undefined, deleted: true });
   }
 
+  /** @param {number} version entries of a later one stay */
+  clear(version) {
+    for (const key of [...this.entries.keys()]) this.delete(key, version);
+  }
+
   /**
    * A new expiry time changes the version of a key, but not its value.
    * @param {string} key
@@ -366,6 +438,7 @@ export class KeyWatch {
     this.registration.stop();
     for (const off of this.off) off();
     this.unwatch(this.number);
+    if (/** @type {any} */ (error)?.code === 'PERMISSION_DENIED') this.clear(Infinity);
     this.settle(error ?? new Error('the watch was ended'));
     this.events.emit('end', error);
   }

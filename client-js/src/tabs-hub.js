@@ -16,7 +16,7 @@ const WAITING = /** @type {const} */ ({ timeout: 0, queue: 'wait' });
 const ALONE = ['services:provide', 'jobs:work'];
 
 /** Notifications about the connection of the worker. Tabs have their own. */
-const OWN = ['connection:recovered', 'system:draining', 'auth:expired', 'auth:changed'];
+const OWN = ['connection:recovered', 'system:draining', 'auth:expired'];
 
 /** Notifications that mean something to the client of a tab: only this worker sends them, and no peer of the server. */
 const CONTROL = /^(hello|(tabs|starling):.*|topic:(gap|presence|ended))$/;

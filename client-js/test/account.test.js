@@ -25,6 +25,8 @@ subscribe = "users"
 publish = "users"
 [topics.namespaces.staff]
 subscribe = "permission"
+[kv.namespaces.staff]
+read = "permission"
 `,
 );
 
@@ -380,4 +382,52 @@ test('a watch beyond the limit of its user begins once there is room', async (t)
   assert.equal(second.entries.size, 0);
   first.end();
   await until('it has begun', () => second.get('b') === 1);
+});
+
+test('a watch forgets the keys of an account that logs out', async (t) => {
+  const ann = await somebody();
+  t.after(() => ann.client.disconnect());
+  await new KeyValue(ann.client).set(`user:${ann.name}:secret`, ann.name);
+  const watch = new KeyValue(ann.client).watch('user:');
+  await watch.ready;
+  assert.equal(watch.get(`user:${ann.name}:secret`), ann.name);
+  const loggedOut = ann.client.account.logout();
+  assert.equal(watch.entries.size, 0, 'at once');
+  await loggedOut;
+  await until('it has ended', () => watch.ended);
+  assert.equal(watch.entries.size, 0);
+});
+
+test('a watch gains and loses keys with the permissions of its account', async (t) => {
+  const [{ client, name }, boss] = [await somebody(), new Starling(server.url)];
+  t.after(() => [client, boss].forEach((it) => it.disconnect()));
+  await boss.connect();
+  await boss.account.login('root', 'root password');
+  await boss.request('roles:set', { name: 'key_staff', permissions: ['kv:read:staff'] });
+  await new KeyValue(boss).set('staff:a', 1);
+  const watches = [new KeyValue(client).watch('staff:'), new KeyValue(client).watchKey('staff:a')];
+  for (const watch of watches) await watch.ready;
+  assert.ok(watches.every((watch) => watch.entries.size === 0));
+  await boss.request('users:assignRole', { user: name, role: 'key_staff' });
+  await until('both have the key', () => watches.every((watch) => watch.get('staff:a') === 1));
+  await boss.request('users:unassignRole', { user: name, role: 'key_staff' });
+  await until('both have lost it', () => watches.every((watch) => watch.entries.size === 0));
+});
+
+test('a logout in a listener of a watch lets no more of that commit in', async (t) => {
+  const { client, name } = await somebody();
+  t.after(() => client.disconnect());
+  const watch = new KeyValue(client).watch('user:');
+  await watch.ready;
+  const seen = [];
+  let loggedOut;
+  watch.on('change', ({ key, deleted }) => {
+    if (deleted) return;
+    seen.push(key);
+    loggedOut ??= client.account.logout();
+  });
+  await new KeyValue(client).commit(['a', 'b'].map((key) => ({ op: 'set', key: `user:${name}:${key}`, value: 1 })));
+  await until('it has ended', () => watch.ended);
+  await loggedOut;
+  assert.deepEqual(seen, [`user:${name}:a`]);
 });

@@ -275,3 +275,23 @@ test('a watch that ends while its client is away is ended on the server when it 
     await until('there is room for the last one', () => client.request('kv:watch', { key: 'other' }).catch(() => false));
   }
 });
+
+test('a watch has the small values of a commit that is too large for a message, and values that are too large for a page', async () => {
+  const kv = new KeyValue(await connected());
+  await kv.set('big:page', 'x'.repeat(600_000));
+  const watch = kv.watch('big:');
+  await watch.ready;
+  assert.equal(watch.get('big:page')?.length, 600_000);
+  const blank = [];
+  watch.on('change', ({ key, value }) => value === undefined && blank.push(key));
+  // Each zero takes six bytes in JSON.
+  const zeros = (key) => ({ op: 'set', key, value: Buffer.alloc(100_000).toString('base64'), encoding: 'base64' });
+  const messages = [];
+  watch.on('message', ({ value }) => messages.push(value));
+  for (const value of [1, 2, 3]) {
+    await kv.commit([{ op: 'set', key: 'big:small', value }, zeros('big:a'), zeros('big:b')]);
+    await kv.commit([{ op: 'emit', key: 'big:bell', value }]);
+  }
+  await until('it has all commits', () => watch.get('big:small') === 3 && messages.length === 3);
+  assert.deepEqual([watch.get('big:b')?.length, messages, blank], [100_000, [1, 2, 3], []]);
+});

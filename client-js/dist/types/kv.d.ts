@@ -74,7 +74,8 @@ export class KeyValue {
  * A copy of all keys with a prefix that is kept up to date, also across lost connections and server restarts.
  *
  * Event `change` reports each entry when it is loaded, and then every change in order. If the client was away for longer than the
- * server keeps changes, it reports the differences.
+ * server keeps changes, or its permissions change while it is connected, it reports the differences. A logout empties it, and ends
+ * it with `PERMISSION_DENIED` unless anonymous clients may watch.
  */
 export class KeyWatch {
     /**
@@ -102,7 +103,9 @@ export class KeyWatch {
     position: string | null;
     /** Changes that arrive while the entries are loaded. @type {any[] | null} */
     buffer: any[] | null;
-    /** Incremented with each registration, which replaces the previous one. */
+    /** Whether a rescan waits for the current registration or load. */
+    isStale: boolean;
+    /** Incremented with each registration or rescan, which replaces the previous one. */
     attempt: number;
     ended: boolean;
     /** Why the server has ended the watch. @type {Error | null} */
@@ -141,6 +144,19 @@ export class KeyWatch {
      * @param {number} attempt
      */
     load(page: any, attempt: number): Promise<void>;
+    /**
+     * Reads one entry, which may be larger than a page.
+     * @param {{ key: string }} entry
+     * @param {unknown} refused what it returns if the entry may not be read, or is too large for a message
+     * @returns {Promise<any>} null if there is none
+     */
+    fetch({ key }: {
+        key: string;
+    }, refused: unknown): Promise<any>;
+    /** Loads all entries again while the watch goes on, so that it misses no message, and no loss of a permission. */
+    rescan(): Promise<void>;
+    /** Replaces the watch by one that begins with all entries. */
+    reload(): void;
     /** @param {any} event */
     handleChanges(event: any): undefined;
     /** @param {{ reason: string }} event */
@@ -157,6 +173,8 @@ export class KeyWatch {
      * @param {number} version
      */
     delete(key: string, version: number): void;
+    /** @param {number} version entries of a later one stay */
+    clear(version: number): void;
     /**
      * A new expiry time changes the version of a key, but not its value.
      * @param {string} key

@@ -198,7 +198,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> RedisConnection<S> {
         self.has_read_ahead = false;
         self.port.memory.wait_for_evictions().await;
         while more && !self.session.closing && !self.batch.is_full() {
-            if !self.session.finish_unsubscribe(&mut self.batch) {
+            if self.session.unsubscribe.is_some() && !self.session.finish_unsubscribe(&mut self.batch) {
                 break;
             }
             if request.is_multiple_of(REQUESTS_PER_CLOCK_READ) && slice.is_used() {

@@ -37,6 +37,7 @@ async fn connect(server: &TestServer) -> TcpStream {
 async fn a_counter_whose_ttl_is_shorter_than_its_wait_still_expires() {
     let server = server();
     let disk = slow_disk(&server).await;
+    // The stall has to outlast the TTLs.
     tokio::spawn(sleep(Duration::from_millis(500)).map(|()| drop(disk)));
     let commands = "MULTI\nSET a 0 PX 50 NX\nINCR a\nPTTL a\nSET b 0\nPEXPIRE b 60\nINCR b\nPTTL b\nEXEC\n";
     let answers = send(&server, commands.as_bytes()).await.replace("\r\n", " ");
@@ -94,6 +95,7 @@ async fn an_old_connection_has_time_to_log_in_after_a_reset() {
     });
     let mut stream = connect(&server).await;
     exchange(&mut stream, "AUTH secret\n", "+OK\r\n").await;
+    // The connection has to be older than the login timeout.
     sleep(limit).await;
     let began = Instant::now();
     exchange(&mut stream, "RESET\n", "+RESET\r\n").await;

@@ -164,7 +164,7 @@ async fn of_concurrent_logouts_only_one_takes_the_headroom_of_administrators() {
         let statuses = join_all((0..100).map(async |_| ann.post(&path, params.clone()).await.0)).await;
         assert!(statuses.contains(&200), "{method}: {statuses:?}");
         let added = server.store().view().len() - before;
-        assert!(added <= 3, "{method}: {added} keys besides an audit record and the revocations");
+        assert!(added <= 3, "{method}: {added} new keys, more than one audit record and two revocations");
     }
 }
 

@@ -52,7 +52,7 @@ struct Caller {
 
 /// One call of an [`HttpCaller`].
 pub struct HttpCall {
-    /// JSON.
+    /// The body of the request, in JSON.
     pub body: Bytes,
     /// Its headers, besides those of the host and the body.
     pub headers: Vec<(HeaderName, HeaderValue)>,
@@ -60,7 +60,7 @@ pub struct HttpCall {
     pub timeout: Duration,
     /// Who has caused it, such as a user. Clients take turns, however many calls each has.
     pub client: String,
-    /// The sessions of one client take turns too.
+    /// The session that has caused it. Those of one client take turns too.
     pub session: String,
     /// Ends the wait for its turn. A call that has begun goes on.
     pub cancelled: CancellationToken,

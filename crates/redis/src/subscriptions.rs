@@ -197,7 +197,7 @@ impl RedisSession {
         }
         let Some(pending) = self.unsubscribe.take() else { return true };
         let PendingUnsubscribe { command, verb, kind, names } = *pending;
-        // They end at once if their client loses its access.
+        // The subscriptions are gone already if their client has lost its access.
         let all = &mut self.subscriptions;
         batch.answer(command, |to| {
             for name in names.iter().map(Some).chain(names.is_empty().then_some(None)) {

@@ -131,7 +131,7 @@ impl Accounts {
     ) -> Result<(), AccountError> {
         self.change(caller, move |me, view| {
             let user = me.user_in(view, user)?;
-            // Logins are revoked by the same keys.
+            // Tokens and logins share the keys of revocations: this id could end another's login.
             if read::<LoginRecord>(view, &login_key(jti))?.0.is_some_and(|login| login.user != user.id) {
                 return Err(AccountError::NotFound("token"));
             }

@@ -27,7 +27,7 @@ pub(super) struct LoginThrottle {
     buckets: Mutex<BoundedTable<u64, TokenBucket>>,
     /// The attempts of a network begin one after the other, so that one can wait for the others.
     entering: Bulkhead,
-    /// The attempts of each network that are being verified. It only counts them.
+    /// The attempts of each network that are being verified: counted, not limited.
     running: Bulkhead,
 }
 

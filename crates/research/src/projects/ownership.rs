@@ -1,5 +1,5 @@
-//! The transfer of a project to another member. It needs the consent of that member: a project
-//! shows the email address of its owner, and is listed in the owner's organization.
+//! The transfer of ownership of a project. It needs the consent of the new owner: a project shows
+//! the email address of its owner, and is listed in the owner's organization.
 
 use super::edit::Announcement;
 use super::invitations::Invited;
@@ -11,8 +11,8 @@ use crate::profiles::{self, NotificationKind};
 use crate::records::RecordStore;
 
 impl Project {
-    /// Invites a member to own the project, instead of the one who was invited before. If it is the
-    /// owner, that invitation is only withdrawn. Administrators of the server need no consent.
+    /// Invites a member to own the project, and withdraws an earlier such invitation. Naming the
+    /// owner only withdraws it. Administrators of the server transfer the project at once.
     pub(super) fn offer(
         &mut self,
         records: &RecordStore,

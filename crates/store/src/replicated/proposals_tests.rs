@@ -86,16 +86,18 @@ async fn a_batch_ends_when_its_credit_is_used() {
     assert_eq!(bytes.map(|bytes| bytes / 100_000), [2, 1]);
 }
 
+fn set_expiring(number: u32, expiry: Expiry) -> StoreWork {
+    let (key, value) = (number.to_be_bytes().into(), Value::bytes([]));
+    StoreWork::One(Command::Set { key, value, condition: Condition::Always, expiry })
+}
+
 #[tokio::test]
 async fn many_expired_keys_are_deleted_without_pauses() {
     let replica = leader();
     let store = replica.store();
-    let set = |number: u32| {
-        let (key, value) = (number.to_be_bytes().into(), Value::bytes([]));
-        StoreWork::One(Command::Set { key, value, condition: Condition::Always, expiry: Expiry::At(2) })
-    };
+    let set = |number| set_expiring(number, Expiry::At(2));
     tokio::join!(store.run_all((0..5_000).map(set).collect()), commit(&replica)).0.unwrap();
-    // The batch right after theirs would delete them all at once.
+    // One batch in between: the next after these writes may sweep all 5,000 keys at once.
     tokio::join!(store.run_all(vec![set(0)]), commit(&replica)).0.unwrap();
     store.clock().advance_ms(1);
     assert_eq!(replica.until_sweep(), Duration::ZERO);
@@ -110,10 +112,7 @@ async fn many_expired_keys_are_deleted_without_pauses() {
 async fn sweeps_keep_up_with_the_writes_between_them() {
     let replica = leader();
     let store = replica.store();
-    let set = |number: u32| {
-        let (key, value) = (number.to_be_bytes().into(), Value::bytes([]));
-        StoreWork::One(Command::Set { key, value, condition: Condition::Always, expiry: Expiry::After(1) })
-    };
+    let set = |number| set_expiring(number, Expiry::After(1));
     for first in (0..10_000).step_by(2_000) {
         tokio::join!(store.run_all((first..first + 2_000).map(set).collect()), commit(&replica)).0.unwrap();
         assert_eq!(store.atlas_metrics().expired_keys.get(), u64::from(first));

@@ -104,7 +104,7 @@ impl Default for LimitOptions {
         // Logins and token refreshes have buckets of their own, so that other traffic from an
         // address cannot use them up.
         let entries = ["auth:login", "auth:refresh", "auth:register"];
-        let but_entries = |policy: PolicyOptions| PolicyOptions {
+        let but_exempt = |policy: PolicyOptions| PolicyOptions {
             except: entries.iter().chain(&REVOCATIONS).map(|method| (*method).to_owned()).collect(),
             ..policy
         };
@@ -116,13 +116,13 @@ impl Default for LimitOptions {
             ..PolicyOptions::default()
         };
         let policies = BTreeMap::from([
-            ("api".to_owned(), but_entries(rest(LimitBy::Principal, 100, 1))),
+            ("api".to_owned(), but_exempt(rest(LimitBy::Principal, 100, 1))),
             // Applies before tokens are verified, so that guessing tokens is limited too.
             ("address".to_owned(), rest(LimitBy::Address, 1_000, 100)),
             // These calls are slow or recorded permanently, on every transport.
             (
                 "accounts".to_owned(),
-                but_entries(any("auth:*", LimitBy::Principal, 120, 2, DurationOption::secs(1))),
+                but_exempt(any("auth:*", LimitBy::Principal, 120, 2, DurationOption::secs(1))),
             ),
             ("login".to_owned(), any("auth:login", LimitBy::Address, 120, 2, DurationOption::secs(1))),
             ("refresh".to_owned(), any("auth:refresh", LimitBy::Address, 600, 10, DurationOption::secs(1))),

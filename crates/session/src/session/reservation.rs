@@ -43,14 +43,13 @@ impl ResumeState {
     fn admit(&self, client: ResumingClient<'_>, is_taken: bool) -> Result<(), ResumeRefusal> {
         let is_other = self.instance.as_deref() != client.instance;
         let is_delayed = client.instance.is_some() && !is_other && client.attempt < self.attempt;
-        if client.token_ms < self.used || is_delayed {
+        // Before `InUse`, which costs the current client its session if it misses a ping.
+        let is_former = client.instance.is_some_and(|name| self.clients.is_former(name));
+        if client.token_ms < self.used || is_delayed || is_former {
             return Err(ResumeRefusal::Superseded);
         }
         if is_taken && is_other && self.instance.is_some() {
             return Err(ResumeRefusal::InUse);
-        }
-        if client.instance.is_some_and(|name| self.clients.is_former(name)) {
-            return Err(ResumeRefusal::Superseded);
         }
         Ok(())
     }

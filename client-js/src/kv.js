@@ -128,8 +128,8 @@ export class KeyValue {
  * A copy of all keys with a prefix that is kept up to date, also across lost connections and server restarts.
  *
  * Event `change` reports each entry when it is loaded, and then every change in order. If the client was away for longer than the
- * server keeps changes, or its permissions change while it is connected, it reports the differences. A logout empties it, and ends
- * it with `PERMISSION_DENIED` unless anonymous clients may watch.
+ * server keeps changes, or its permissions change, it reports the differences. A logout empties it, and ends it with
+ * `PERMISSION_DENIED` unless anonymous clients may watch.
  */
 export class KeyWatch {
   /**

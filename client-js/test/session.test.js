@@ -490,3 +490,37 @@ test('a session is resumed by the next connection if its token does not arrive i
   assert.deepEqual({ same, recovered, reason }, { same: true, recovered: true, reason: null });
   assert.ok(sockets > 2);
 });
+
+test('calls run once although more responses were lost than the request log has room for', async (t) => {
+  const own = await startServer([], { HELIOS__SESSIONS__CALLS_MAX: '20', HELIOS__SESSIONS__BUFFER_MESSAGES_MAX: '10' });
+  t.after(() => own.stop());
+  const [{ client, line }, { client: reader }] = [await wired({}, own.port), await wired({}, own.port)];
+  const count = async () => (await reader.request('kv:get', { key: 'count' }))?.value;
+  line.freeze();
+  const calls = [];
+  // A round runs after a flush, which the responses to the one before it have waited for.
+  while (calls.length < 200) {
+    calls.push(...Array.from({ length: 50 }, () => client.request('kv:increment', { key: 'count' })));
+    await until('all have run', async () => (await count()) === calls.length);
+  }
+  assert.equal((await cutAndBack(client, line)).reason, 'messages_lost');
+  await Promise.all(calls);
+  assert.equal(await count(), 200);
+});
+
+test('a client that has lost its session cannot take it from the next one', async () => {
+  const [former, line] = [await wired(), await cable(server.port)];
+  former.line.lead(1);
+  await former.line.cutAndWait();
+  const next = new Starling(line.url, fast);
+  open.push(next);
+  cables.push(line);
+  next.session.saved = { ...former.client.session.saved };
+  await next.connect();
+  assert.equal(next.session.id, former.client.session.id);
+  line.freeze();
+  const refused = former.client.events.once('recovered');
+  former.line.lead(server.port);
+  assert.equal((await refused).reason, 'superseded');
+  assert.equal((await cutAndBack(next, line)).same, true);
+});

@@ -170,6 +170,9 @@ pub struct SessionRecord {
     /// The epoch of the signing keys at its creation.
     #[serde(default, skip_serializing_if = "KeyEpoch::is_first")]
     pub key_epoch: KeyEpoch,
+    /// The permissions of the owner have changed, and the peer may not have heard of it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub permissions_changed: bool,
 }
 
 /// When a session lost its connection.

@@ -88,7 +88,7 @@ impl Session {
         if was_recorded || opened.positions.only || greeting.is_some_and(|greeting| !greeting.recovered) {
             self.schedule_write();
         }
-        self.schedule_expiry();
+        self.catch_up_on_credentials(opened);
         self.emit_events();
         Some(epoch)
     }
@@ -158,7 +158,7 @@ impl Session {
                 replay_buffer.drop_all()
             }
             greeting.refusal = Some(recovery.refusal.unwrap_or(ResumeRefusal::MessagesLost));
-            state.resume.iter_mut().for_each(|resume| resume.gaps = resume.gaps.saturating_add(1));
+            state.resume.iter_mut().for_each(|resume| self.note_gap(resume));
             self.pending.fail_after(replay_buffer.ordinal_of(from));
         }
         let from = if whole { from } else { replay_buffer.sent() };

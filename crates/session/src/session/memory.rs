@@ -64,7 +64,7 @@ impl Session {
         if let Some(buffer) = state.replay_buffer.as_mut().filter(|_| self.dialect.extensions) {
             buffer.evict_all();
         }
-        let limits = RequestLogLimits { bytes: 0, span_ms: u64::MAX, ..self.window() };
+        let limits = RequestLogLimits { bytes: 0, span_ms: u64::MAX, ..self.request_limits(&state) };
         self.prune_and_unlock(state, self.shared.clock.now_ms(), limits);
         self.schedule_write();
     }

@@ -28,8 +28,8 @@ pub struct SessionOptions {
     pub waiting_bytes_max: ByteSize,
     /// Maximum size of the values that a session keeps by name.
     pub data_bytes_max: ByteSize,
-    /// Request log: maximum number of answered requests that a session remembers, so that a repeat
-    /// does not run again.
+    /// Request log: how many answered requests a session remembers, so that a repeat does not run
+    /// again. While their responses are unacknowledged, it remembers up to 16 times as many.
     pub calls_max: usize,
     /// Request log: maximum size of their responses.
     pub calls_bytes_max: ByteSize,

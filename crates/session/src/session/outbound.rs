@@ -264,14 +264,17 @@ impl Session {
 
     /// Handles an acknowledgement: the peer's application has handled everything up to `number`.
     pub(crate) fn acknowledge(&self, number: u64) {
-        let written = match &mut self.state.lock().replay_buffer {
+        let mut state = self.state.lock();
+        let is_confirmed = state.resume.as_mut().is_some_and(|resume| resume.confirm_permissions(number));
+        let written = match &mut state.replay_buffer {
             Some(replay_buffer) => {
                 replay_buffer.acknowledge(number);
                 replay_buffer.has_pending_deletes()
             }
             None => false,
         };
-        if written {
+        drop(state);
+        if written || is_confirmed {
             self.schedule_write();
         }
     }

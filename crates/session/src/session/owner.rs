@@ -5,9 +5,11 @@ use std::sync::Arc;
 use serde_json::json;
 use tokio::sync::watch;
 
+use super::resume_state::ResumeState;
+use super::state::SessionState;
 use super::{ConnectionEpoch, Session};
 use crate::dispatch::{Peer, SessionPeer};
-use crate::recovery::ResumeRefusal;
+use crate::recovery::{OpenedSession, ResumeRefusal};
 use identity::{AccountError, AuthenticationError, Principal, TokenError};
 use protocol::{CloseCode, TOPIC_AUTH_CHANGED, TOPIC_AUTH_EXPIRED};
 
@@ -18,6 +20,16 @@ struct HasFormerOwner(bool);
 /// See [`Session::principal_changes`].
 #[derive(Default)]
 struct PrincipalChanges(watch::Sender<()>);
+
+impl ResumeState {
+    /// Notes that the peer has all messages up to `number`. Returns whether that confirms an
+    /// `auth:changed`, which changes the record.
+    pub(super) fn confirm_permissions(&mut self, number: u64) -> bool {
+        let is_confirmed = self.permissions_changed.take_if(|preceding| *preceding < number).is_some();
+        self.unwritten |= is_confirmed;
+        is_confirmed
+    }
+}
 
 impl Session {
     /// Returns a receiver that is notified whenever the owner or its permissions have changed.
@@ -117,11 +129,9 @@ impl Session {
             match renewed {
                 Ok(renewed) if renewed == *mine => return,
                 Ok(renewed) => {
-                    let roles = renewed.account().map(|account| Arc::clone(&account.roles));
-                    let data = json!({ "roles": roles, "permissions": renewed.permissions() });
                     // Checked once more: the account may have changed back before the exchange.
                     if self.exchange(None, &mine, renewed) {
-                        self.notify_credentials(TOPIC_AUTH_CHANGED, &data);
+                        self.announce_permissions();
                     }
                 }
                 Err(AccountError::Refused(AuthenticationError::Token(TokenError::UnknownKey))) => {
@@ -130,6 +140,45 @@ impl Session {
                 Err(error) => return self.end_revoked(&error.to_string()),
             }
         }
+    }
+
+    /// Sends `auth:changed`. It is not numbered, so the session notes which messages precede it.
+    fn announce_permissions(&self) {
+        // For a peer that resumes meanwhile.
+        self.note_permissions_changed(|_| None);
+        let principal = self.principal();
+        let roles = principal.account().map(|account| &account.roles);
+        self.notify_credentials(
+            TOPIC_AUTH_CHANGED,
+            &json!({ "roles": roles, "permissions": principal.permissions() }),
+        );
+        self.note_permissions_changed(|state| {
+            Some(state.replay_buffer.as_ref().filter(|_| state.is_connected())?.sent())
+        });
+    }
+
+    /// `preceding` is the number of the last message before `auth:changed`, if that was sent.
+    fn note_permissions_changed(&self, preceding: fn(&SessionState) -> Option<u64>) {
+        let mut state = self.state.lock();
+        let preceding = preceding(&state).unwrap_or(u64::MAX);
+        if let Some(resume) = state.resume.as_mut().filter(|_| self.dialect.extensions) {
+            resume.unwritten |= resume.permissions_changed.replace(preceding).is_none();
+        }
+        drop(state);
+        self.schedule_write();
+    }
+
+    /// Tells a peer that has resumed the session what it may have missed about its credentials.
+    pub(super) fn catch_up_on_credentials(&self, opened: &OpenedSession) {
+        let position = opened.recovery.and_then(|recovery| recovery.position).unwrap_or(0);
+        let is_missed = self.state.lock().resume.as_mut().is_some_and(|resume| {
+            resume.confirm_permissions(position);
+            resume.permissions_changed.is_some()
+        });
+        if is_missed {
+            self.announce_permissions();
+        }
+        self.schedule_expiry();
     }
 
     /// Ends the session and revokes its tokens, because the credentials of its owner were revoked.
@@ -202,7 +251,7 @@ impl Session {
 
     /// If the access token expired while the session was disconnected, the new connection is
     /// warned, and gets what is left of the grace period.
-    pub(super) fn schedule_expiry(&self) {
+    fn schedule_expiry(&self) {
         let Some(accounts) = &self.shared.accounts else { return };
         let end = self.principal().account().and_then(|account| account.proof.expires_at());
         let Some(at) = end else { return };

@@ -44,9 +44,9 @@ pub(crate) struct RequestLog {
     known: HashMap<RequestId, (Option<u32>, Call), RandomState>,
     /// The answered requests, the oldest first.
     answered: VecDeque<RequestId>,
-    /// How many of them, from the front, are of the previous process. Any of these may have been
-    /// running until it ended, so they do not count for the limit until as many new ones are known.
-    restored: usize,
+    /// How many of them, from the front, are from before a restart or a gap. The peer may lack any
+    /// of their responses, so they do not count for the limit until as many new ones are known.
+    exempt: usize,
     /// How many of them, from the front, have no stored response any more.
     bare: usize,
     bytes: usize,
@@ -108,7 +108,7 @@ impl RequestLog {
     /// Adds an answered request, with its checksum, as it was persisted.
     pub(crate) fn restore(&mut self, id: &RequestId, sum: Option<u32>, answer: Option<&[u8]>, at_ms: u64) {
         self.insert(id, sum, answer, at_ms);
-        self.restored = self.answered.len();
+        self.exempt = self.answered.len();
     }
 
     fn insert(&mut self, id: &RequestId, sum: Option<u32>, answer: Option<&[u8]>, at_ms: u64) {
@@ -138,11 +138,11 @@ impl RequestLog {
                 }
                 _ => true,
             };
-            if !over && self.answered.len() - self.restored <= window.count {
+            if !over && self.answered.len() - self.exempt <= window.count {
                 break;
             }
             let Some(first) = self.answered.pop_front() else { break };
-            (self.bare, self.restored) = (self.bare.saturating_sub(1), self.restored.saturating_sub(1));
+            (self.bare, self.exempt) = (self.bare.saturating_sub(1), self.exempt.saturating_sub(1));
             if let Some((_, Call::Answered { answer: Some(answer), .. })) = self.known.remove(&first) {
                 self.bytes -= answer.len();
             }
@@ -162,6 +162,9 @@ impl RequestLog {
         }
         if self.known.is_empty() && self.dropped.is_empty() {
             *self = Self::default();
+        } else if self.known.capacity() / 8 > self.known.len().max(window.count) {
+            self.known.shrink_to_fit();
+            self.answered.shrink_to_fit();
         }
     }
 
@@ -178,6 +181,13 @@ impl RequestLog {
     /// Records that the peer has resumed the session.
     pub(crate) fn mark_resumed(&mut self, now_ms: u64) {
         self.back_ms = now_ms;
+    }
+
+    /// Keeps the newest `count` answered requests, and exempts them from the limit.
+    pub(crate) fn exempt_newest(&mut self, count: usize) {
+        self.exempt = 0;
+        self.prune(0, RequestLogLimits { count, bytes: usize::MAX, span_ms: u64::MAX });
+        self.exempt = self.answered.len();
     }
 
     /// Drops all responses, but still knows that the requests have run. Returns those whose
@@ -221,90 +231,5 @@ impl RequestLog {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const WINDOW: RequestLogLimits = RequestLogLimits { count: 3, bytes: 10, span_ms: 100 };
-
-    #[test]
-    fn a_repeat_joins_what_runs_and_replays_what_was_answered() {
-        let (mut log, id) = (RequestLog::default(), RequestId::generate());
-        assert_eq!(log.begin((id, 7), 0, WINDOW), RequestStatus::New);
-        assert_eq!(log.begin((id, 7), 0, WINDOW), RequestStatus::Running);
-        assert_eq!(
-            log.begin((id, 8), 0, WINDOW),
-            RequestStatus::IdConflict,
-            "another request with the same id"
-        );
-        log.answered(&id, Some(b"four"), 5);
-        assert_eq!(log.begin((id, 8), 6, WINDOW), RequestStatus::IdConflict);
-        assert_eq!(log.begin((id, 7), 104, WINDOW), RequestStatus::Answered(b"four"[..].into()));
-        assert_eq!(log.begin((id, 7), 105, WINDOW), RequestStatus::New, "after the time it is new again");
-    }
-
-    #[test]
-    fn who_comes_back_late_can_still_repeat_what_it_has_asked() {
-        let (mut log, id) = (RequestLog::default(), RequestId::generate());
-        log.begin((id, 7), 0, WINDOW);
-        log.answered(&id, Some(b"four"), 0);
-        log.mark_resumed(1_000);
-        assert_eq!(log.begin((id, 7), 1_099, WINDOW), RequestStatus::Answered(b"four"[..].into()));
-        assert_eq!(log.begin((id, 7), 1_100, WINDOW), RequestStatus::New);
-    }
-
-    #[test]
-    fn who_comes_after_a_logout_gets_no_answer_of_before_it() {
-        let mut log = RequestLog::default();
-        let (done, running) = (RequestId::generate(), RequestId::generate());
-        log.begin((done, 7), 0, WINDOW);
-        log.answered(&done, Some(b"four"), 0);
-        log.begin((running, 7), 0, WINDOW);
-        assert_eq!(log.forget_answers(), [(done, 7)]);
-        log.answered(&running, Some(b"five"), 1);
-        assert_eq!(log.begin((done, 7), 2, WINDOW), RequestStatus::Forgotten);
-        assert_eq!(
-            log.begin((running, 7), 2, WINDOW),
-            RequestStatus::Forgotten,
-            "it was answered after the logout"
-        );
-    }
-
-    #[test]
-    fn what_never_ran_may_run() {
-        let (mut log, id) = (RequestLog::default(), RequestId::generate());
-        log.begin((id, 7), 0, WINDOW);
-        log.remove_unstarted(&id);
-        assert_eq!(log.begin((id, 7), 0, WINDOW), RequestStatus::New);
-        log.answered(&id, None, 0);
-        log.remove_unstarted(&id);
-        assert_eq!(log.begin((id, 7), 0, WINDOW), RequestStatus::Forgotten, "what has run stays known");
-    }
-
-    #[test]
-    fn the_window_is_bounded_and_long_answers_go_first() {
-        let mut log = RequestLog::default();
-        let ids: Vec<RequestId> = (0..4).map(|_| RequestId::generate()).collect();
-        for id in &ids[..3] {
-            log.begin((*id, 7), 0, WINDOW);
-            log.answered(id, Some(b"sixsix"), 0);
-        }
-        assert_eq!(
-            log.begin((ids[0], 7), 1, WINDOW),
-            RequestStatus::Forgotten,
-            "its response was dropped for size"
-        );
-        assert_eq!(log.begin((ids[1], 7), 1, WINDOW), RequestStatus::Forgotten, "so was the next one");
-        assert_eq!(log.begin((ids[2], 7), 1, WINDOW), RequestStatus::Answered(b"sixsix"[..].into()));
-        log.begin((ids[3], 7), 1, WINDOW);
-        log.answered(&ids[3], None, 1);
-        log.prune(1, WINDOW);
-        assert_eq!(
-            log.begin((ids[0], 7), 1, WINDOW),
-            RequestStatus::New,
-            "one too many: the oldest was removed"
-        );
-        assert_eq!(log.take_dropped(), [ids[0]]);
-        log.prune(1_000, WINDOW);
-        assert_eq!(log.begin((ids[0], 7), 1_000, WINDOW), RequestStatus::Running, "running requests stay");
-    }
-}
+#[path = "request_log_tests.rs"]
+mod tests;

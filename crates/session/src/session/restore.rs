@@ -44,7 +44,9 @@ impl Session {
         // The record does not say what its tokens have.
         session.mark_tokens_stateful();
         let SessionRecord { used, clients, lost, disconnected, .. } = record;
-        let resume = ResumeState { used, clients, lost, disconnected, ..ResumeState::default() };
+        let permissions_changed = record.permissions_changed.then_some(u64::MAX);
+        let resume =
+            ResumeState { used, clients, lost, disconnected, permissions_changed, ..ResumeState::default() };
         let mut state = session.state.lock();
         (state.resume, state.dormant) = (Some(Box::new(resume)), Some(Box::new(record)));
         drop(state);

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use super::replay_buffer::ReplayBuffer;
-use super::request_log::{RequestLog, RequestLogLimits, RequestStatus};
+use super::request_log::{RequestLog, RequestStatus};
 use super::restore::{POSITION_MAX, Restarted};
 use super::state::SessionState;
 use super::{ClientHistory, Session};
@@ -43,6 +43,8 @@ pub(super) struct ResumeState {
     pub(super) disconnected: Option<DisconnectTime>,
     /// How often the peer has resumed without some of its messages.
     pub(super) gaps: u32,
+    /// The permissions have changed. A peer has heard of it if it has a message after this number.
+    pub(super) permissions_changed: Option<u64>,
     /// A task waits for the socket to take the persisted messages.
     pub(super) is_socket_watched: bool,
     /// The record itself must be written.
@@ -219,6 +221,7 @@ impl Session {
             disconnected: resume.disconnected,
             history: self.shared.journal.storage().map(|storage| storage.history()),
             key_epoch: self.key_epoch,
+            permissions_changed: resume.permissions_changed.is_some(),
         }
     }
 
@@ -226,22 +229,20 @@ impl Session {
         JournalEntry { session: self.id(), change }
     }
 
-    pub(super) fn window(&self) -> RequestLogLimits {
-        let options = &self.shared.session_options;
-        RequestLogLimits {
-            count: options.calls_max,
-            bytes: options.calls_bytes_max.0,
-            span_ms: options.calls_window.as_ms(),
-        }
+    /// When a request that is persisted now may be deleted: a window after the last token.
+    fn call_expiry_ms(&self) -> u64 {
+        let shared = &self.shared;
+        shared.clock.now_ms() + shared.tokens.lifetime_ms() + shared.session_options.calls_window.as_ms()
     }
 
     /// Looks up a request in the log, and adds a new one. Without a token, no request is repeated.
     pub(crate) fn begin_call(&self, id: RequestId, sum: u32) -> RequestStatus {
         let now_ms = self.shared.clock.now_ms();
-        let known =
-            self.state.lock().resume.as_mut().map_or(RequestStatus::New, |resume| {
-                resume.request_log.begin((id, sum), now_ms, self.window())
-            });
+        let mut state = self.state.lock();
+        let limits = self.request_limits(&state);
+        let Some(resume) = &mut state.resume else { return RequestStatus::New };
+        let known = resume.request_log.begin((id, sum), now_ms, limits);
+        drop(state);
         let outcome = match known {
             RequestStatus::New => return known,
             RequestStatus::Running => "joined",
@@ -262,8 +263,9 @@ impl Session {
 
     /// Stores the response of a request in the log.
     pub(crate) fn end_call(&self, id: &RequestId, answer: &[u8]) {
-        let (now_ms, mut window) = (self.shared.clock.now_ms(), self.window());
+        let now_ms = self.shared.clock.now_ms();
         let mut state = self.state.lock();
+        let mut window = self.request_limits(&state);
         if state.lifecycle.link().is_none() {
             // A peer that resumes the session may repeat all of them.
             window.span_ms = u64::MAX;
@@ -275,7 +277,7 @@ impl Session {
 
     /// Persists that the responses of these requests are not available any more.
     pub(super) fn persist_forgotten(&self, calls: Vec<(RequestId, u32)>) {
-        let until_ms = self.shared.clock.now_ms() + self.shared.tokens.lifetime_ms() + self.window().span_ms;
+        let until_ms = self.call_expiry_ms();
         for (id, sum) in calls {
             self.shared.journal.append(self.journal_entry(SessionChange::Call {
                 id,
@@ -287,17 +289,16 @@ impl Session {
     }
 
     /// Persists that a request is about to run, or its response, together with all earlier changes.
-    /// A response over the size limit is left out. The entry expires after the last token.
+    /// A response over the size limit is left out.
     pub(crate) async fn persist_call(
         &self,
         (id, sum): (RequestId, u32),
         answer: Option<Arc<[u8]>>,
     ) -> Result<(), SessionStorageError> {
-        let shared = &self.shared;
-        let until_ms = shared.clock.now_ms() + shared.tokens.lifetime_ms() + self.window().span_ms;
+        let (until_ms, bytes_max) = (self.call_expiry_ms(), self.shared.session_options.calls_bytes_max.0);
         let orphaned =
             self.state.lock().resume.as_ref().is_some_and(|resume| resume.request_log.is_orphaned(&id));
-        let fits = |answer: &Arc<[u8]>| answer.len() <= ANSWER_BYTES_MAX.min(self.window().bytes);
+        let fits = |answer: &Arc<[u8]>| answer.len() <= ANSWER_BYTES_MAX.min(bytes_max);
         let answer = answer.filter(|answer| !orphaned && fits(answer));
         self.schedule_write();
         self.shared.journal.write(self.journal_entry(SessionChange::Call { id, sum, answer, until_ms })).await

@@ -148,6 +148,11 @@ impl ReplayBuffer {
         self.sent
     }
 
+    /// How many messages the peer has not acknowledged, whether they are buffered or not.
+    pub(crate) fn unacknowledged(&self) -> usize {
+        self.sent.saturating_sub(self.acked) as usize
+    }
+
     #[cfg(test)]
     // The number of buffered messages.
     pub(crate) fn len(&self) -> usize {

@@ -193,14 +193,15 @@ fn log_prefix(topic: &str) -> String {
     format!("{LOG}{topic}/")
 }
 
-/// Returns the command that appends a publication.
-pub(crate) fn append_command(topic: &str, line: Vec<u8>, keep: u64, until_ms: u64) -> Command {
+/// Returns the command that appends a publication. Its age counts from the commit: one that had
+/// expired by then would be neither written nor delivered.
+pub(crate) fn append_command(topic: &str, line: Vec<u8>, keep: u64, age_ms: u64) -> Command {
     Command::AppendToList {
         counter: offset_key(topic),
         prefix: log_prefix(topic).into_bytes().into(),
         value: Value::json(line),
         keep,
-        expiry: Expiry::At(until_ms),
+        expiry: Expiry::After(age_ms),
     }
 }
 
@@ -214,8 +215,7 @@ impl HistoryStore for StoreHistories {
     }
 
     fn append(&self, topic: &str, entry: Vec<u8>, keep: u64, age_ms: u64) -> AppendFuture {
-        // Expiry is based on the clock of the store, which never goes back.
-        let command = append_command(topic, entry, keep, self.store.now_ms().saturating_add(age_ms));
+        let command = append_command(topic, entry, keep, age_ms);
         let (store, commit) =
             (self.store.clone(), AtomicCommit { commands: vec![command], ..AtomicCommit::default() });
         Box::pin(async move {

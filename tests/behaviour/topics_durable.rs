@@ -317,3 +317,25 @@ async fn the_store_keeps_as_much_of_a_history_as_history_bytes_allows() {
         history["publications"].as_array().unwrap().iter().map(|it| &it["data"][0]).collect();
     assert_eq!(numbers, [27, 28, 29], "in memory, each counts twice");
 }
+
+#[tokio::test]
+async fn a_publication_is_delivered_although_its_commit_took_longer_than_its_age() {
+    let slowly = async |_: Context, _: Value| {
+        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+        Ok(true)
+    };
+    let server = TestServer::start_with(
+        |config| {
+            let (publish, history_age) = ("method app:may".parse().unwrap(), DurationOption::millis(1));
+            let chat = NamespaceOptions { publish, history_age, durable: true, ..NamespaceOptions::open() };
+            config.topics.namespaces.insert("chat".into(), chat);
+        },
+        move |builder| builder.method("app:may", slowly),
+    );
+    let (mut ann, mut bob) = (server.peer().await, server.peer().await);
+    ask(&mut bob, "topic:subscribe", json!({ "topic": "chat:a" })).await;
+    let operations = json!([{ "op": "publish", "topic": "chat:a", "data": 1 }]);
+    ask(&mut ann, "kv:commit", json!({ "operations": operations })).await;
+    publish(&mut ann, json!(2)).await;
+    expect_data(&mut bob, &[1, 2]).await;
+}

@@ -72,12 +72,7 @@ impl KvOperation {
     }
 
     /// Converts the operation to a store command. Errors name the invalid field.
-    async fn command(
-        self,
-        ctx: &Context,
-        deps: &CommitDeps<'_>,
-        now_ms: u64,
-    ) -> Result<PlannedCommand, OperationError> {
+    async fn command(self, ctx: &Context, deps: &CommitDeps<'_>) -> Result<PlannedCommand, OperationError> {
         let command = match self {
             Self::Set(set) => set.command().map_err(OperationError::Value)?,
             Self::Delete(delete) => delete.command(),
@@ -89,10 +84,9 @@ impl KvOperation {
                 let data = Encoding::Json.read(&value).map_err(OperationError::Value)?;
                 Command::Emit { channel: stored(&key), data }
             }
-            Self::Publish(publish) => publish
-                .command(ctx, deps.owner, deps.topics, now_ms)
-                .await
-                .map_err(OperationError::Refused)?,
+            Self::Publish(publish) => {
+                publish.command(ctx, deps.owner, deps.topics).await.map_err(OperationError::Refused)?
+            }
             Self::Enqueue(params) => {
                 let Some(jobs) = deps.jobs else {
                     return Err(OperationError::Value("/op: the job queue is disabled".to_owned()));
@@ -178,7 +172,7 @@ async fn commands(
             OperationError::Value(text) => MethodError::invalid([format!("{at}/{index}{text}")]),
             OperationError::Refused(error) => error,
         };
-        let (mut command, pending) = operation.command(ctx, commit_deps, now_ms).await.map_err(wrong)?;
+        let (mut command, pending) = operation.command(ctx, commit_deps).await.map_err(wrong)?;
         if matches!(target, KvTarget::Main(_)) {
             all_shown.extend(guard::before_write(commit_deps.plugins, ctx, &mut command, now_ms).await?);
         }

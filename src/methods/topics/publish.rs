@@ -148,8 +148,7 @@ impl TopicPublishParams {
     }
 
     /// Checks the permissions of the caller and returns the command that publishes as part of a
-    /// commit. `now_ms` is the time of the store; `owner` is who enqueued the job that the commit
-    /// belongs to.
+    /// commit. `owner` is who enqueued the job that the commit belongs to.
     ///
     /// # Errors
     /// If the caller may not publish, or the topic has no durable history.
@@ -158,7 +157,6 @@ impl TopicPublishParams {
         ctx: &Context,
         owner: Option<&Principal>,
         deps: &TopicDeps,
-        now_ms: u64,
     ) -> Result<Command, MethodError> {
         if !self.history {
             let text = "/history: a publication that is not kept cannot be part of a commit";
@@ -180,7 +178,6 @@ impl TopicPublishParams {
         let request = PublishRequest { from, ..request };
         let line = deps.hub.encode_publication(&request).map_err(|error| errors::publish(&error))?;
         let rules = namespace.options();
-        let until_ms = now_ms.saturating_add(rules.history_age.as_ms());
-        Ok(append_command(&request.topic, line, rules.history_size as u64, until_ms))
+        Ok(append_command(&request.topic, line, rules.history_size as u64, rules.history_age.as_ms()))
     }
 }

@@ -248,6 +248,46 @@ test('a watch ends when it would leave out a change that it was permitted to see
   assert.deepEqual([watch.error.code, values(watch)], ['PERMISSION_DENIED', {}]);
 });
 
+for (const outage of ['offline', 'in transit', 'a crash']) {
+  test(`a watch follows a change of permissions that its client has missed: ${outage}`, async (t) => {
+    const env = {
+      HELIOS_ADMIN_USER: 'root', HELIOS_ADMIN_PASSWORD: 'root password', HELIOS__AUTH__BCRYPT_COST: '4', HELIOS__KV__NAMESPACES__NEWS__READ: 'permission',
+    };
+    const { url, line, client: ann, crash } = await crashing(t, {}, { args: ['serve'], env });
+    const root = await connected({}, url);
+    await root.account.login('root', 'root password');
+    await root.request('roles:set', { name: 'reader', permissions: ['kv:read:news'] });
+    await root.request('users:create', { username: 'ann', password: 'her password' });
+    await root.request('kv:set', { key: 'news:a', value: 1 });
+    await ann.account.login('ann', 'her password');
+    const watch = new KeyValue(ann).watch('');
+    await watch.ready;
+    line.lead(1);
+    await (outage === 'in transit' ? line.freeze() : line.cutAndWait());
+    await root.request('users:assignRole', { user: 'ann', role: 'reader' });
+    if (outage === 'a crash') await crash();
+    else line.lead(Number(new URL(url).port));
+    line.cut();
+    await until('it has the key', () => watch.entries.has('news:a'));
+    let announced = 0;
+    ann.on('auth:changed', () => void (announced += 1));
+    line.cut();
+    await ann.events.once('recovered');
+    await ann.request('system:ping');
+    assert.equal(announced, 0, 'it is known to have arrived');
+  });
+}
+
+test('pages fit into a message of MessagePack, in which fractions are longer', async () => {
+  const [writer, reader] = [await connected(), await connected({ codec: 'msgpack' })];
+  for (const number of [1, 2]) await writer.request('kv:set', { key: `fractions:${number}`, value: Array(120_000).fill(0.1) });
+  await writer.request('kv:set', { key: 'fractions:others', value: ['0.1,'.repeat(30_000), Array(20_000).fill(1 / 3)] });
+  const { entries } = await reader.request('kv:scan', { prefix: 'fractions:' });
+  assert.deepEqual(entries.map(({ valueOmitted }) => valueOmitted), [true, true, undefined]);
+  for (let count = 0; count < 8; count += 1) await writer.publish('demo:fractions', Array(16_000).fill(0.1));
+  assert.equal((await reader.request('topic:history', { topic: 'demo:fractions' })).more, true);
+});
+
 test('an existing client is told where its watch has ended if its replay buffer was full', async () => {
   const [{ line, client }, writer] = [await wired({ extensions: false }), new KeyValue(await connected())];
   const keys = [];

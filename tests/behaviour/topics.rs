@@ -831,6 +831,38 @@ async fn history_ends_with_its_age_and_idle_topics_are_forgotten() {
 }
 
 #[tokio::test]
+async fn one_user_cannot_take_all_patterns_of_a_namespace() {
+    let server = server_with("chat", NamespaceOptions { patterns: true, ..NamespaceOptions::open() });
+    let take = async |name: &str, count: usize| {
+        let mut peer = user(&server, name, "").await;
+        let topics = Vec::from_iter((0..count).map(|number| format!("chat:{name}:t{count}_{number}:*")));
+        let answer = peer.request("topic:subscribe", &json!({ "topics": topics })).await;
+        (peer, answer)
+    };
+    let (_eve, all) = take("eve", 1_000).await;
+    all.unwrap();
+    assert_eq!(refusal(take("eve", 1).await.1).0, "QUOTA_EXCEEDED", "nor with another session");
+    let (_ann, share) = take("ann", 16).await;
+    share.unwrap();
+    assert_eq!(refusal(take("ann", 1).await.1).0, "QUOTA_EXCEEDED");
+}
+
+#[tokio::test]
+async fn tags_count_with_their_escapes_in_a_page_of_the_history() {
+    let rules = NamespaceOptions { history_bytes: ByteSize::mib(8), ..NamespaceOptions::open() };
+    let server = server_with("chat", rules);
+    let mut ann = server.peer().await;
+    let tags = Value::from_iter((0..16).map(|number| (format!("t{number}"), "\u{1}".repeat(250))));
+    for _ in 0..100 {
+        ann.request("topic:publish", &json!({ "topic": "chat:a", "data": 1, "tags": tags })).await.unwrap();
+    }
+    let page = ann.request("topic:history", &json!({ "topic": "chat:a" })).await.unwrap();
+    assert_eq!(page["more"], true);
+    let bytes = server.metrics().group::<helios::hub::TopicMetrics>().history_bytes.get();
+    assert!(bytes > 100 * 16 * 250 * 6, "{bytes}");
+}
+
+#[tokio::test]
 async fn memory_of_all_histories_is_bounded() {
     let server = TestServer::start_with(
         |config| config.topics.history_bytes_max = ByteSize::kib(64),

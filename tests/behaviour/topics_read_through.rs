@@ -6,13 +6,14 @@ use serde_json::{Value, json};
 
 use crate::restart_state::Machine;
 
-/// A server on which `chat:big` takes all the memory for histories, and a client of it. The
-/// positions are those of the publications 0 to 7 on `chat:a`, which keeps five.
+/// A server on which `chat:big` takes all the memory for durable histories, and a client of it.
+/// The positions are those of the publications 0 to 7 on `chat:a`, which keeps five.
 async fn crowded() -> (Machine, Client, Vec<Value>) {
     let machine = Machine::start(|config| {
         let chat = "subscribe = 'everyone'\npublish = 'everyone'\ndurable = true\nhistory_size = 5";
         config.topics.namespaces.insert("chat".into(), toml::from_str(chat).unwrap());
-        config.topics.history_bytes_max = ByteSize(64 * 1024);
+        // Three quarters are for durable histories.
+        config.topics.history_bytes_max = ByteSize(64 * 1024 * 4 / 3);
     });
     let mut ann = Client::connect(machine.server.ws_url(), &ClientOptions::default()).await.unwrap();
     ann.request("topic:publish", &json!({ "topic": "chat:big", "data": "x".repeat(31_000) })).await.unwrap();
@@ -55,4 +56,18 @@ async fn the_history_is_read_whole_and_in_pages() {
     assert_eq!(history(&mut ann, json!({ "topic": "chat:a", "limit": 2 })).await, [6, 7]);
     let page = json!({ "topic": "chat:a", "since": positions[3], "limit": 2 });
     assert_eq!(history(&mut ann, page).await, [4, 5]);
+}
+
+#[tokio::test]
+async fn durable_histories_leave_room_for_volatile_ones() {
+    let (_machine, mut ann, _) = crowded().await;
+    for number in 0..40 {
+        let topic = format!("chat:t{number}");
+        ann.request("topic:publish", &json!({ "topic": topic, "data": "x".repeat(500) })).await.unwrap();
+        assert_eq!(history(&mut ann, json!({ "topic": topic })).await.len(), 1);
+    }
+    ann.request("topic:publish", &json!({ "topic": "demo:a", "data": [1, "x".repeat(2_000)] }))
+        .await
+        .unwrap();
+    assert_eq!(history(&mut ann, json!({ "topic": "demo:a" })).await, [1]);
 }

@@ -23,6 +23,16 @@ pub fn json_string_len(text: &[u8]) -> usize {
     text.len()
 }
 
+/// Returns at least the length that a text has in a JSON string, with its escapes.
+pub fn escaped_len(text: &str) -> usize {
+    let len = |byte| match byte {
+        ..b' ' => 6,
+        b'"' | b'\\' => 2,
+        _ => 1,
+    };
+    text.bytes().map(len).sum()
+}
+
 #[inline]
 fn needs_escape(byte: u8) -> bool {
     // Flipping a bit moves the quote next to the control characters, so that one comparison finds

@@ -35,7 +35,7 @@ pub use happy_eyeballs::race_attempts;
 pub use header_list::{forwarded_address, list_elements};
 pub use ids::{ConnectionId, StarlingId, UserId};
 pub use json_limits::{JSON_DEPTH_MAX, RESERVED_JSON_KEYS, is_json_too_deep};
-pub use json_text::{json_string_len, unescaped_len};
+pub use json_text::{escaped_len, json_string_len, unescaped_len};
 pub use live::Live;
 pub use network::network;
 pub use origin::{AllowedOrigins, Origin, SAME_ORIGIN, split_port};

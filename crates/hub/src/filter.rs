@@ -44,13 +44,7 @@ impl Filter {
     /// About how many bytes the filter takes in memory or as JSON, with its escapes.
     pub fn bytes(&self) -> usize {
         let texts = self.wanted().keys().chain(self.wanted().values().flatten());
-        let escape = |byte| match byte {
-            ..b' ' => 5,
-            b'"' | b'\\' => 1,
-            _ => 0,
-        };
-        let escapes = |text: &str| text.bytes().map(escape).sum::<usize>();
-        texts.map(|text| text.len() + escapes(text) + 2 * size_of::<Box<str>>()).sum()
+        texts.map(|text| base::escaped_len(text) + 2 * size_of::<Box<str>>()).sum()
     }
 
     /// The address of its memory, which clones have in common.

@@ -125,7 +125,7 @@ impl Hub {
         state
             .history
             .skip_to(publications.first().map_or(offset, |first| first.position.offset.saturating_sub(1)));
-        let room = self.history_room(0);
+        let room = self.history_room(topic, 0);
         for publication in publications {
             state.history.push(publication, topic.namespace.options(), room);
         }

@@ -163,9 +163,12 @@ impl Hub {
     }
 
     /// Returns the bytes that one history may take beside all others; its current size is `before`.
-    pub(super) fn history_room(&self, before: usize) -> usize {
+    /// Durable histories leave a quarter to volatile ones, which have no other place.
+    pub(super) fn history_room(&self, topic: &Topic, before: usize) -> usize {
+        let max = self.0.options.history_bytes_max.0;
+        let reserved = if topic.namespace.options().durable { max / 4 } else { 0 };
         let others = (self.0.history_bytes.load(Ordering::Relaxed) as usize).saturating_sub(before);
-        self.0.options.history_bytes_max.0.saturating_sub(others)
+        (max - reserved).saturating_sub(others)
     }
 
     /// Accounts for a history that has changed its size.

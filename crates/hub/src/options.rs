@@ -23,10 +23,12 @@ pub struct TopicOptions {
     pub name_max: usize,
     /// Topics in memory at the same time. At this limit, idle ones do not linger.
     pub topics_max: usize,
-    /// Distinct patterns with subscribers, per namespace.
+    /// Distinct patterns with subscribers, per namespace. Beyond it, each user or anonymous session
+    /// may still add a 64th of it, up to twice as many in all.
     pub patterns_max: usize,
     /// Bytes of all histories in memory. Beyond it, a publication evicts the oldest ones of its
-    /// topic. Durable ones are then read from the store, and their replays may take as much again.
+    /// topic. Durable ones do so from three quarters on. They are then read from the store, and
+    /// their replays may take as much again.
     pub history_bytes_max: ByteSize,
     /// How long a topic without subscribers and history stays in memory, so that positions in it
     /// remain valid. A mirror evicts topics with a history too.

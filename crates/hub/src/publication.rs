@@ -8,7 +8,7 @@ use super::filter::Tags;
 use super::listener::Frame;
 use super::position::Position;
 use super::publish_request::Sender;
-use base::StarlingId;
+use base::{StarlingId, escaped_len};
 use protocol::{Dialect, Outgoing, Payload, PublicationMetadata};
 
 /// One message to the subscribers of a topic.
@@ -45,7 +45,9 @@ impl About {
     }
 
     fn bytes(&self) -> usize {
-        let tags = self.tags.iter().flat_map(|tags| tags.iter()).map(|(a, b)| a.len() + b.len() + 64);
+        // As in a frame, with their escapes.
+        let tags = self.tags.iter().flat_map(|tags| tags.iter());
+        let tags = tags.map(|(name, text)| escaped_len(name) + escaped_len(text) + 64);
         let text = |text: &Option<String>| text.as_ref().map_or(0, |text| text.len() + 24);
         tags.sum::<usize>() + self.from.as_ref().map_or(0, |from| text(&from.user) + text(&from.session))
     }

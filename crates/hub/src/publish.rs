@@ -263,7 +263,7 @@ impl Hub {
             return;
         }
         let before = state.history.bytes();
-        let room = self.history_room(before);
+        let room = self.history_room(topic, before);
         state.history.push(Arc::clone(publication), topic.namespace.options(), room);
         self.history_changed(before, state.history.bytes());
         self.schedule_expiry(topic, state);

@@ -9,6 +9,7 @@ use super::Hub;
 use super::filter::Filter;
 use super::listener::Listener;
 use super::member_description::MemberDescription;
+use super::patterns::PatternCreator;
 use super::position::Position;
 use super::presence::Presence;
 use super::read_through::Replay;
@@ -125,7 +126,7 @@ impl Hub {
     pub fn subscribe(&self, request: SubscribeRequest<'_>) -> Result<StartedSubscription, SubscribeError> {
         let shard = self.shard_of_thread();
         loop {
-            let topic = self.topic_or_pattern(request.topic)?;
+            let topic = self.topic_or_pattern(&request)?;
             let mut state = topic.state.lock();
             if state.gone {
                 continue;
@@ -217,16 +218,20 @@ impl Hub {
         Ok((pattern, namespace))
     }
 
-    /// Returns the topic or pattern with a name, or creates it.
-    fn topic_or_pattern(&self, name: &str) -> Result<Arc<Topic>, SubscribeError> {
+    /// Returns the topic or pattern of a request, or creates it.
+    fn topic_or_pattern(&self, request: &SubscribeRequest<'_>) -> Result<Arc<Topic>, SubscribeError> {
+        let name = request.topic;
         if is_topic_name(name) {
             return self.topic(name);
         }
         let (pattern, namespace) = self.pattern(name)?;
         let max = self.0.options.patterns_max;
+        let creator = request
+            .user
+            .map_or(PatternCreator::Anonymous(request.session), |name| PatternCreator::User(name.into()));
         namespace
             .patterns
-            .get_or_make(name, pattern, namespace, (&self.0.table, max))
+            .get_or_make(name, (pattern, creator), namespace, (&self.0.table, max))
             .ok_or(SubscribeError::TooMany)
     }
 

@@ -42,6 +42,21 @@ pub enum EncodeError {
 }
 
 impl Codec {
+    /// About how many bytes a JSON text gains at most in this codec: `0.1` takes nine in
+    /// MessagePack.
+    pub fn growth_of(self, json: &[u8]) -> usize {
+        let (mut rest, mut growth) = (json, 0);
+        while let (Self::MsgPack, Some(first)) = (self, rest.first()) {
+            let digits = rest.iter().take_while(|byte| b"0123456789.eE+-".contains(byte)).count();
+            if first.is_ascii_digit() || *first == b'-' {
+                let is_float = !rest[1..digits].iter().all(u8::is_ascii_digit) || &rest[..digits] == b"-0";
+                growth += if is_float { 9_usize.saturating_sub(digits) } else { 0 };
+            }
+            rest = &rest[if *first == b'"' { base::json_string_len(rest) } else { digits.max(1) }..];
+        }
+        growth
+    }
+
     /// Encodes a value without an envelope.
     ///
     /// # Errors

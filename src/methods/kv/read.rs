@@ -9,6 +9,7 @@ use super::{KeyAction, stored, values};
 use crate::api::{
     KvEntry, KvFolder, KvFolders, KvFoldersParams, KvPage, KvScanParams, KvTtl, OneKey, json_bytes,
 };
+use protocol::Codec;
 use session::dispatch::{Context, MethodError};
 use store::Page;
 
@@ -51,7 +52,7 @@ pub(super) async fn scan(ctx: Context, deps: KvDeps, params: KvScanParams) -> Re
     let start = started(params.cursor.as_deref(), prefix.as_ref())?;
     let limit = params.limit.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
     let page = deps.rules.page(&ctx.principal(), &view, [prefix.as_ref(), &start], limit);
-    let (entries, cursor) = fitting(page, view.now_ms(), !params.keys_only);
+    let (entries, cursor) = fitting(page, view.now_ms(), !params.keys_only, ctx.starling().dialect().codec);
     Ok(KvPage { entries, cursor, revision: view.revision() })
 }
 
@@ -90,14 +91,20 @@ fn started(cursor: Option<&str>, prefix: &[u8]) -> Result<Vec<u8>, MethodError> 
 
 /// Converts as many entries as fit into one message, and returns the cursor for the rest. A value
 /// that is too large for any message is omitted and marked with `valueOmitted`.
-pub(super) fn fitting(page: Page, now_ms: u64, with_values: bool) -> (Vec<KvEntry>, Option<String>) {
+pub(super) fn fitting(
+    page: Page,
+    now_ms: u64,
+    with_values: bool,
+    codec: Codec,
+) -> (Vec<KvEntry>, Option<String>) {
     let (mut entries, mut bytes, mut next) = (Vec::new(), 0, page.next);
     for (key, entry) in page.entries {
         let mut shown = match with_values && entry.value.len() > PAGE_BYTES_MAX {
             true => values::entry_with_value_omitted(&key, &entry, now_ms),
             false => values::entry(&key, &entry, now_ms, with_values),
         };
-        let mut length = json_bytes(&shown);
+        let growth = shown.value.as_ref().map_or(0, |value| codec.growth_of(value.get().as_bytes()));
+        let mut length = json_bytes(&shown) + growth;
         if length > PAGE_BYTES_MAX {
             shown.omit_value();
             length = json_bytes(&shown);

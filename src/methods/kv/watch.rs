@@ -93,7 +93,7 @@ pub(super) async fn watch(
             page.entries.retain(|(key, _)| **key == **only);
             page.next = None;
         }
-        let (entries, cursor) = fitting(page, view.now_ms(), true);
+        let (entries, cursor) = fitting(page, view.now_ms(), true, ctx.starling().dialect().codec);
         (answer.entries, answer.cursor) = (Some(entries), Some(cursor));
     }
     let bytes = WATCH_BYTES + KEY_COPIES * prefix.len();

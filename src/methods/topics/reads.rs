@@ -12,8 +12,9 @@ use crate::api::{
     TopicNamespaces, TopicPresenceParams, TopicPublication, TopicStats, TopicStatsParams,
 };
 use base::StarlingId;
+use base::escaped_len;
 use hub::{Access, HistoryEntry, NamespaceOptions, Position, PresencePage};
-use protocol::ErrorCode;
+use protocol::{Codec, ErrorCode};
 use session::dispatch::{Context, MethodError};
 
 const LIMIT: usize = 100;
@@ -49,7 +50,7 @@ pub(super) async fn history(
         MethodError::of(ErrorCode::PositionLost, lost.to_string()).with_details(&details)
     })?;
     let all = past.len();
-    let mut chosen = fit_into_answer(past, since.is_some());
+    let mut chosen = fit_into_answer(past, since.is_some(), ctx.starling().dialect().codec);
     let last = chosen.last().map_or(position, |last| last.position);
     let more = (chosen.len() < all || (since.is_some() && last != position)).then_some(true);
     let publications = chosen.drain(..).map(publication).collect();
@@ -58,13 +59,18 @@ pub(super) async fn history(
 
 /// Keeps as many publications as fit into one answer: the first ones after a position, otherwise
 /// the latest ones.
-fn fit_into_answer(mut past: Vec<HistoryEntry>, first: bool) -> Vec<HistoryEntry> {
+fn fit_into_answer(mut past: Vec<HistoryEntry>, first: bool, codec: Codec) -> Vec<HistoryEntry> {
     let mut bytes = 0;
     let mut fits = |past: &HistoryEntry| {
-        let tags = past.tags.iter().flatten().map(|(name, text)| name.len() + text.len() + 8).sum::<usize>();
+        let tags = past
+            .tags
+            .iter()
+            .flatten()
+            .map(|(name, text)| escaped_len(name) + escaped_len(text) + 8)
+            .sum::<usize>();
         // The first one always fits, because a publication is never larger than a message.
         let first = bytes == 0;
-        bytes += past.data.len() + tags + 128;
+        bytes += past.data.len() + codec.growth_of(past.data.as_raw().bytes) + tags + 128;
         first || bytes <= BYTES_MAX
     };
     if first {

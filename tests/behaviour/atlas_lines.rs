@@ -113,6 +113,14 @@ async fn what_is_wrong_is_named_logged_nowhere_and_the_connection_stays() {
         (r#"{"cmd":"ADDPEER","key":"1","value":"x"}"#, "is for the port of helios atlas"),
         (r#"{"cmd":"SET","key":"a","value":"1","tll":5}"#, "unknown field `tll`"),
         (r#"{"cmd":"SCAN","cursor":"?"}"#, "cursor is not from an earlier response"),
+        (
+            &format!(
+                r#"{{"cmd":"SET","key":"a","value":"{}{}","enc":"json"}}"#,
+                "[".repeat(101),
+                "]".repeat(101)
+            ),
+            "100 levels",
+        ),
         ("", "the line is empty"),
         ("{", "the line is not a request"),
         ("[1]", "the line is not a request"),

@@ -364,6 +364,17 @@ async fn other_clients_are_served_between_the_watches_of_a_large_commit() {
 }
 
 #[tokio::test]
+async fn a_value_is_refused_if_a_page_with_it_would_be_too_deep() {
+    let server = TestServer::start();
+    let mut peer = server.peer().await;
+    let nested = |levels| json!({ "key": "deep", "value": (0..levels).fold(json!(1), |it, _| json!([it])) });
+    ask(&mut peer, "kv:set", nested(100)).await;
+    assert_eq!(ask(&mut peer, "kv:scan", json!({})).await["entries"][0]["value"], nested(100)["value"]);
+    let (_, details) = refused(&mut peer, "kv:set", nested(101)).await;
+    assert_eq!(details["errors"][0], "/value: is nested more than 100 levels deep");
+}
+
+#[tokio::test]
 async fn json_that_a_client_could_not_parse_is_shown_as_text() {
     let server = TestServer::start();
     let value = helios::store::Value::json(br#""\ud800""#.to_vec());

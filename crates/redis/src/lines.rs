@@ -245,6 +245,12 @@ pub(super) fn change(
                     protocol::parse_json::<&serde_json::value::RawValue>(&line.value)
                         .map_err(|error| format!("value is not JSON: {error}"))?;
                     Raw::json(&line.value).check_keys().map_err(|error| format!("value: {error}"))?;
+                    if base::is_json_too_deep(&line.value) {
+                        return Err(format!(
+                            "value is nested more than {} levels deep",
+                            base::JSON_DEPTH_MAX
+                        ));
+                    }
                     Value::json(line.value.as_bytes())
                 }
                 Some(other) => return Err(format!("unknown enc {other:?}: write utf8, b64 or json")),

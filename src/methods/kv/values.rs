@@ -9,6 +9,7 @@ use serde_json::value::{RawValue, to_raw_value};
 
 use super::SPACE;
 use crate::api::{Encoding, KvEntry};
+use base::{JSON_DEPTH_MAX, is_json_too_deep};
 use protocol::{Codec, Raw};
 use store::{Change, StoreEntry, Value, ValueKind};
 
@@ -17,7 +18,13 @@ impl Encoding {
     pub(super) fn read(self, value: &Json) -> Result<Value, String> {
         let text = || value.as_str().ok_or("must be a string with this encoding");
         match self {
-            Self::Json => Ok(Value::json(value.to_string().into_bytes())),
+            // Clients must be able to parse it inside a page of entries or changes.
+            Self::Json => match value.to_string() {
+                json if is_json_too_deep(&json) => {
+                    Err(format!("is nested more than {JSON_DEPTH_MAX} levels deep"))
+                }
+                json => Ok(Value::json(json.into_bytes())),
+            },
             Self::Utf8 => Ok(Value::bytes(text()?.as_bytes())),
             Self::Base64 => {
                 let bytes = STANDARD.decode(text()?);

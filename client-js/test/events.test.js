@@ -62,3 +62,14 @@ test('long answers reach who reads them, and who reads nothing delays no shutdow
   await server.exited;
   assert.ok(Date.now() - begun < 9_000, `${Date.now() - begun} ms`);
 });
+
+test('a client is told if the subscription of a rule fails', async (t) => {
+  const server = await startServer([], {
+    HELIOS__SOCKET_IO__EVENTS: '["chat -> publish room:chat"]',
+    HELIOS__TOPICS__NAMESPACES__ROOM__SUBSCRIBE: 'method app:may',
+  });
+  t.after(() => server.stop());
+  const { heard } = await connect(t, server);
+  await until('it is told', () => heard.length);
+  assert.deepEqual([heard[0].event, heard[0].data.event, heard[0].data.code], ['exception', 'chat', 'METHOD_NOT_FOUND']);
+});

@@ -51,6 +51,22 @@ test('clients of Socket.IO', async (t) => {
     });
   }
 
+  await t.test('recover after a failed poll, although they send a close packet', async (t) => {
+    const [socket, heard] = [await connect(t, server, { transports: ['polling'], reconnection: false }), []];
+    socket.on('demo:failed', (data) => heard.push(data));
+    await socket.emitWithAck('topic:subscribe', { topic: 'demo:failed' });
+    await post(server, 'publish', { topic: 'demo:failed', data: 'first' });
+    await until('it has an offset', () => heard.length);
+    const { engine } = socket.io;
+    const poll = `${server.http}/socket.io/?EIO=4&transport=polling&sid=${engine.id}`;
+    // What a client posts after the failure. It then learns that the server has closed.
+    await Promise.all([once(socket, 'disconnect'), fetch(poll, { method: 'POST', body: '1' }).then(() => engine.close())]);
+    await post(server, 'publish', { topic: 'demo:failed', data: 'missed' });
+    await connected(socket.connect());
+    assert.equal(socket.recovered, true);
+    await until('it has what it has missed', () => heard.includes('missed'));
+  });
+
   await t.test('miss nothing if a proxy repeats a poll whose response it has lost', async (t) => {
     let repeats = 0;
     const proxy = createServer(async (request, response) => {

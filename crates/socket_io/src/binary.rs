@@ -12,6 +12,9 @@ use super::packet::{ATTACHMENTS_MAX, Packet, WaitingPacket};
 const BINARY: &str = "$binary";
 const PLACE: &str = "_placeholder";
 
+/// The JavaScript client disconnects if a packet with attachments is nested deeper.
+const DEPTH_MAX: usize = 100;
+
 /// Puts packets together, whose attachments follow them.
 #[derive(Debug, Default)]
 pub(super) struct Assembler {
@@ -100,31 +103,35 @@ fn insert(data: &mut Value, attachments: &mut [Option<Vec<u8>>]) -> Option<()> {
 /// stays as it is.
 pub(super) fn extract(data: &mut Value) -> Vec<Vec<u8>> {
     let mut attachments = Vec::new();
-    if places_in(data).is_some_and(|places| places <= ATTACHMENTS_MAX) {
+    if places_in(data, 0).is_some_and(|places| places <= ATTACHMENTS_MAX) {
         take(data, &mut attachments);
     }
     attachments
 }
 
-/// How many bytes are in data, or `None` if it has a member that only places have.
-fn places_in(data: &Value) -> Option<usize> {
+/// How many bytes are in data, or `None` if it is too deep or has a member that only places have.
+fn places_in(data: &Value, depth: usize) -> Option<usize> {
+    let below = |inner| places_in(inner, depth + 1);
     match data {
+        _ if depth >= DEPTH_MAX => None,
+        _ if base64_of(data).is_some() => Some(1),
         Value::Object(members) if members.contains_key(PLACE) => None,
-        Value::Object(members) if members.len() == 1 && members.contains_key(BINARY) => Some(1),
-        Value::Object(members) => members.values().map(places_in).sum(),
-        Value::Array(items) => items.iter().map(places_in).sum(),
+        Value::Object(members) => members.values().map(below).sum(),
+        Value::Array(items) => items.iter().map(below).sum(),
         _ => Some(0),
     }
 }
 
+fn base64_of(data: &Value) -> Option<&str> {
+    data.as_object().filter(|members| members.len() == 1)?.get(BINARY)?.as_str()
+}
+
 fn take(data: &mut Value, attachments: &mut Vec<Vec<u8>>) {
+    if let Some(bytes) = base64_of(data).and_then(|text| STANDARD.decode(text).ok()) {
+        *data = json!({ PLACE: true, "num": attachments.len() });
+        return attachments.push(bytes);
+    }
     match data {
-        Value::Object(members) if members.len() == 1 && members.contains_key(BINARY) => {
-            if let Some(bytes) = members[BINARY].as_str().and_then(|text| STANDARD.decode(text).ok()) {
-                *data = json!({ PLACE: true, "num": attachments.len() });
-                attachments.push(bytes);
-            }
-        }
         Value::Object(members) => members.values_mut().for_each(|member| take(member, attachments)),
         Value::Array(items) => items.iter_mut().for_each(|item| take(item, attachments)),
         _ => {}
@@ -169,7 +176,9 @@ mod tests {
     #[test]
     fn data_that_clients_cannot_read_with_attachments_has_none() {
         let bytes = json!({ BINARY: "AA==" });
-        for data in [json!(vec![&bytes; 11]), json!([bytes, { PLACE: true, "num": 99 }])] {
+        let (many, forged) = (json!(vec![&bytes; 11]), json!({ PLACE: true, "num": 99 }));
+        let deep = (0..DEPTH_MAX).fold(json!(1), |inner, _| json!([inner]));
+        for data in [many, json!([bytes, forged]), json!([bytes, { BINARY: forged }]), json!([bytes, deep])] {
             let mut written = data.clone();
             assert!(extract(&mut written).is_empty());
             assert_eq!(written, data);

@@ -51,8 +51,9 @@ impl EventClient {
 
     async fn run(mut self, messages: SocketMessages, mut connection: Box<VirtualConnection>) {
         for topic in self.io.topics().cloned().collect::<Vec<_>>() {
-            let payload = json!({ "topic": topic });
-            events::log_lost(connection.call(&RequestId::generate(), "topic:subscribe", Some(&payload)));
+            let id = RequestId::generate();
+            self.calls.insert(id, (None, self.io.event_of(&topic).into()));
+            connection.call_or_refuse(&id, "topic:subscribe", Some(&json!({ "topic": topic })));
         }
         let mut slice = TimeSlice::begin();
         loop {

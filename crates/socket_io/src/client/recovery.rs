@@ -18,7 +18,8 @@ impl NamespaceClient {
         if engine.has_lost_forwarder.load(Ordering::Relaxed) {
             session.mark_sent_away();
         }
-        if self.to.private_id.is_none() || !self.to.connected || engine.has_left() {
+        // Also after a close packet: a client sends that by itself when a poll has failed.
+        if self.to.private_id.is_none() || !self.to.connected {
             return false;
         }
         self.slot = self.to.engine.take().and_then(|engine| engine.slot.lock().take());

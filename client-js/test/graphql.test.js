@@ -39,6 +39,23 @@ test('GraphQL', async (t) => {
     assert.match((await ask(server, { query: '{ kvGet { value } }' })).errors[0].message, /argument "key".*required/);
   });
 
+  await t.test('keeps numbers that a double would write in another way', async () => {
+    const numbers = '[19.90,1e-05]';
+    const body = `{"query":"query ($v: JSON) { demoEcho(payload: $v) }","variables":{"v":${numbers}}}`;
+    const echoed = await fetch(`${server.http}/graphql`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
+    assert.deepEqual(await echoed.json(), { data: { demoEcho: JSON.parse(numbers) } });
+  });
+
+  await t.test('resumes two subscriptions to a topic from one position', async (t) => {
+    const publish = (data) => ask(server, { query: `mutation { topicPublish(topic: "demo:twins", data: ${data}) { position } }` });
+    const { position } = (await publish(1)).data.topicPublish;
+    const [client, query] = [socket(t, server), `subscription { topic(name: "demo:twins", since: "${position}") { data } }`];
+    const twins = [client.iterate({ query }).next(), client.iterate({ query }).next()];
+    await client.iterate({ query: '{ demoEcho }' }).next();
+    await publish('100000000000000000000');
+    assert.deepEqual((await Promise.all(twins)).map(({ value }) => value), Array(2).fill({ data: { topic: { data: 1e20 } } }));
+  });
+
   await t.test('passes the audits of GraphQL over HTTP', async () => {
     const audits = serverAudits({ url: `${server.http}/graphql`, fetchFn: fetch });
     const results = await Promise.all(audits.map((audit) => audit.fn()));

@@ -22,6 +22,7 @@ mod schema;
 mod socket;
 mod subscriptions;
 mod types;
+mod values;
 
 pub use async_graphql::dynamic::Schema;
 pub use async_graphql::{BatchRequest, Request, Response};

@@ -11,6 +11,7 @@ use serde_json::value::RawValue;
 
 use super::cost_limits::BatchMemory;
 use super::query_shape::QueryShape;
+use super::values::restore_numbers;
 use session::MethodFailure;
 
 /// The longest query, in bytes. While it is parsed, other clients of the thread wait.
@@ -34,7 +35,8 @@ const PARSED_RATIO_MAX: usize = 8;
 /// # Errors
 /// If its query or a name in it is too long, it is nested too deep, or a block string has no end,
 /// with a sentence for the client.
-pub fn prepare(request: Request) -> Result<Request, String> {
+pub fn prepare(mut request: Request) -> Result<Request, String> {
+    request.variables.values_mut().for_each(restore_numbers);
     if request.query.len() > QUERY_BYTES_MAX {
         return Err(format!("a query has at most {QUERY_BYTES_MAX} bytes: send long values as variables"));
     }

@@ -16,6 +16,7 @@ use super::persisted::PersistedQueries;
 use super::request::ResultBytes;
 use super::subscriptions;
 use super::types::{SchemaPlace, SchemaTypes, TypeDirection, argument, capitalized, is_name, is_required};
+use super::values::from_json;
 use session::dispatch::{Method, Registry};
 use session::{Caller, MethodFailure};
 
@@ -124,7 +125,7 @@ fn any_method() -> Field {
 pub(crate) fn error(MethodFailure { code, message, details }: MethodFailure) -> Error {
     Error::new(message).extend_with(|_, extensions| {
         extensions.set("code", code);
-        if let Some(details) = details.and_then(|details| Value::from_json(details).ok()) {
+        if let Some(details) = details.map(from_json) {
             extensions.set("details", details);
         }
     })
@@ -141,7 +142,7 @@ async fn call<'a>(
     let results = context.data::<ResultBytes>()?;
     match answered.and_then(|answer| results.admit(&answer)) {
         Ok(answer) => {
-            let answer = Value::from_json(answer)?;
+            let answer = from_json(answer);
             Ok(Some(answer).filter(|answer| *answer != Value::Null).map(FieldValue::value))
         }
         Err(failed) => {

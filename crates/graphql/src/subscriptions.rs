@@ -2,17 +2,18 @@
 
 use std::future::ready;
 
+use async_graphql::Error;
 use async_graphql::dynamic::{
     FieldValue, InputValue, ResolverContext, Subscription, SubscriptionField, SubscriptionFieldFuture,
     TypeRef,
 };
-use async_graphql::{Error, Value};
 use futures_util::{FutureExt, Stream, StreamExt};
 use serde_json::json;
 
 use super::operations::note_operation_type;
 use super::schema::error;
 use super::types::{SchemaPlace, SchemaTypes, TypeDirection};
+use super::values::from_json;
 use protocol::ErrorCode;
 use session::dispatch::Registry;
 use session::{Caller, Feed, FeedEvent, FeedItem, MethodFailure};
@@ -114,7 +115,7 @@ fn field<S: Stream<Item = FeedResult> + Send + 'static>(
         SubscriptionFieldFuture::new(async move {
             note_operation_type(&context);
             let results = follow(&context, context.data::<Caller>()?.clone())?.filter_map(ready);
-            Ok(results.map(|result| Ok(FieldValue::value(Value::from_json(result.map_err(error)?)?))))
+            Ok(results.map(|result| Ok(FieldValue::value(from_json(result.map_err(error)?)))))
         })
     })
 }

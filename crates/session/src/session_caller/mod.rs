@@ -61,6 +61,8 @@ struct FeedAddress {
 struct FollowedTopic {
     /// The filter, and whether presence is wanted.
     options: Value,
+    /// The position that it has begun at, until its first publication.
+    since: Option<String>,
     events: Vec<FeedSender>,
     /// What the subscription was answered with.
     subscribed: Option<Value>,
@@ -159,7 +161,7 @@ impl SessionCaller {
                 let options = json!({ "filter": filter, "presence": presence });
                 if let Some(followed) = self.topics.get_mut(&topic) {
                     // A session has one subscription to a topic.
-                    if followed.options != options || since.is_some() {
+                    if followed.options != options || (since.is_some() && since != followed.since) {
                         let text = format!("this connection follows {topic} already, with other options");
                         return refuse(events, "CONFLICT", text);
                     }
@@ -170,7 +172,7 @@ impl SessionCaller {
                 }
                 let payload =
                     json!({ "topic": topic, "since": since, "filter": filter, "presence": presence });
-                let followed = FollowedTopic { options, events: vec![events], subscribed: None };
+                let followed = FollowedTopic { options, since, events: vec![events], subscribed: None };
                 self.topics.insert(topic.clone(), followed);
                 // The answer to an earlier subscription that was released is not about this one.
                 self.calls.retain(|_, call| !matches!(call, Waiting::Topic(earlier) if *earlier == topic));

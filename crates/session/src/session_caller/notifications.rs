@@ -48,6 +48,9 @@ impl SessionCaller {
                 let envelope = json!({
                     "topic": topic, "position": about.position, "at": about.at_ms, "tags": tags, "from": from,
                 });
+                if let Some(topic) = self.topics.get_mut(followed) {
+                    topic.since = None;
+                }
                 self.publish(followed, FeedItem::Event, data, Some(envelope));
             }
             _ => {}

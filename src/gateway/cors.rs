@@ -33,7 +33,8 @@ const SECURITY: [(&str, &str); 11] = [
 ];
 
 /// Request headers that pages of other origins may send.
-const ALLOWED_HEADERS: &str = "content-type, authorization, x-api-key, x-request-id, if-match, if-none-match";
+const ALLOWED_HEADERS: &str =
+    "content-type, authorization, x-api-key, x-request-id, if-match, if-none-match, last-event-id";
 
 /// Response headers that pages of other origins may read.
 const EXPOSED_HEADERS: &str = "x-request-id, etag, retry-after, ratelimit-policy, ratelimit-limit, ratelimit-remaining, \

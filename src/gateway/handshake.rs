@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use actix_codec::Framed;
 use actix_http::body::BodySize;
 use actix_http::h1::{Codec, Message};
-use actix_http::header::{HeaderValue, ORIGIN, SEC_WEBSOCKET_PROTOCOL};
+use actix_http::header::{ORIGIN, SEC_WEBSOCKET_PROTOCOL};
 use actix_http::ws::HandshakeError;
 use actix_http::{RequestHead, Response, StatusCode, Version, ws};
 use bytes::BytesMut;
@@ -186,6 +186,15 @@ pub(super) async fn open_without_socket(
 
 /// Checks that the server takes new connections, and that this page may open one.
 pub(super) fn check_page(gateway: &GatewayState, request: &RequestHead) -> Result<(), HandshakeRejection> {
+    check_page_against(gateway, request, (&gateway.web.get().sockets, "connections.origins"))
+}
+
+/// Like [`check_page`], with the allowed origins and the option that has them.
+pub(super) fn check_page_against(
+    gateway: &GatewayState,
+    request: &RequestHead,
+    (allowed, option): (&AllowedOrigins, &str),
+) -> Result<(), HandshakeRejection> {
     if gateway.shared.drain_phase() != DrainPhase::Running {
         let text = "the server is stopping";
         return Err(HandshakeRejection::new("draining", StatusCode::SERVICE_UNAVAILABLE, text).retry(1));
@@ -196,7 +205,11 @@ pub(super) fn check_page(gateway: &GatewayState, request: &RequestHead) -> Resul
         return Err(HandshakeRejection::new("host", StatusCode::MISDIRECTED_REQUEST, text));
     }
     let origin = request.headers().get(ORIGIN);
-    origin.map_or(Ok(()), |origin| check_origin(&gateway.web.get().sockets, origin, authority))
+    if origin.is_none_or(|origin| allowed.allow(origin.to_str().unwrap_or_default(), authority)) {
+        return Ok(());
+    }
+    let text = format!("this origin is not allowed: add it to {option}, or start with --allow-origin");
+    Err(HandshakeRejection::new("origin", StatusCode::FORBIDDEN, text))
 }
 
 fn bad_handshake(error: &HandshakeError) -> HandshakeRejection {
@@ -206,18 +219,6 @@ fn bad_handshake(error: &HandshakeError) -> HandshakeRejection {
         _ => StatusCode::BAD_REQUEST,
     };
     HandshakeRejection::new("handshake", status, error.to_string())
-}
-
-fn check_origin(
-    allowed: &AllowedOrigins,
-    origin: &HeaderValue,
-    authority: Option<&str>,
-) -> Result<(), HandshakeRejection> {
-    if allowed.allow(origin.to_str().unwrap_or_default(), authority) {
-        return Ok(());
-    }
-    let text = "this origin is not allowed: add it to connections.origins, or start with --allow-origin";
-    Err(HandshakeRejection::new("origin", StatusCode::FORBIDDEN, text))
 }
 
 pub(super) async fn admit(

@@ -17,6 +17,7 @@ use super::follower::IndirectFollower;
 use super::handshake::{self, RequestedProtocol};
 use super::handshake_rejection::{HandshakeRejection, name, refuse};
 use super::http_connections::{HttpConnection, HttpStream};
+use super::observe::address_of;
 use super::state::GatewayState;
 use cluster::ForwardingNode;
 use protocol::{CloseCode, Dialect, RequestId};
@@ -120,14 +121,26 @@ pub(super) async fn send_json(link: &Link, message: &serde_json::Value) {
     let _ = link.send_in_turn(Opcode::Text, message.to_string().as_bytes(), || true).await;
 }
 
-/// Opens a session whose messages travel in another protocol.
-pub(super) async fn open_session(
+/// Opens the session behind a streamed response. The origins of HTTP apply, unless that is `*`:
+/// unlike a plain request, a session gets a login from `hooks.connect`.
+pub(super) async fn open_stream_session(
+    gateway: &GatewayState,
+    request: &HttpRequest,
+) -> Result<VirtualConnection, HandshakeRejection> {
+    match &gateway.web.get().http {
+        allowed if allowed.any() => handshake::check_page(gateway, request.head())?,
+        allowed => handshake::check_page_against(gateway, request.head(), (allowed, "gateway.cors_origin"))?,
+    }
+    open_session(gateway, request.head(), address_of(request), EXTENDED).await
+}
+
+/// Opens a session whose messages travel in another protocol, for a page that was checked.
+async fn open_session(
     gateway: &GatewayState,
     request: &RequestHead,
     address: Option<IpAddr>,
     dialect: Dialect,
 ) -> Result<VirtualConnection, HandshakeRejection> {
-    handshake::check_page(gateway, request)?;
     let place = handshake::admit(gateway, address).await?;
     let session =
         handshake::serve(gateway, request, RequestedProtocol { dialect, resumes: false }, place).await?;

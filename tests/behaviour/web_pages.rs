@@ -39,6 +39,29 @@ async fn pages_of_the_server_itself_may_and_others_may_not() {
 }
 
 #[tokio::test]
+async fn a_page_that_may_use_http_may_open_and_resume_every_stream() {
+    let server =
+        TestServer::start_with(|config| config.gateway.cors_origin = "https://app.example".into(), |it| it);
+    let url = format!("{}/api/v1/topics/demo:*/stream", server.http_url());
+    let open = |origin| crate::http::agent().get(&url).header("origin", origin).call().unwrap().status();
+    assert_eq!([open("https://app.example"), open("https://evil.example")], [200, 403]);
+    assert_eq!(socket(&server, "https://app.example").await, Some(403));
+    let headers = [("origin", "https://app.example"), ("access-control-request-method", "GET")];
+    let preflight = call(&server, "OPTIONS", "/api/v1/topics/demo:a/stream", "", None, &headers).await;
+    assert!(preflight.headers["access-control-allow-headers"].contains("last-event-id"));
+}
+
+#[tokio::test]
+async fn a_wildcard_for_http_gives_no_page_a_session() {
+    let server = TestServer::start_with(|config| config.gateway.cors_origin = "*".into(), |it| it);
+    let url = format!("{}/api/v1/topics/demo:*/stream", server.http_url());
+    assert_eq!(
+        crate::http::agent().get(url).header("origin", "https://evil.example").call().unwrap().status(),
+        403
+    );
+}
+
+#[tokio::test]
 async fn pages_of_others_cannot_make_the_server_work() {
     let server = TestServer::start();
     let own = server.http_url().to_owned();

@@ -200,15 +200,13 @@ async fn events(
         Ok(long_poll) => long_poll,
         Err(text) => return AnswerFormat::Json.refuse(StatusCode::SERVICE_UNAVAILABLE, text),
     };
-    let address = address_of(http);
-    let connection =
-        match other_protocol::open_session(gateway, http.head(), address, other_protocol::EXTENDED).await {
-            Ok(connection) => connection,
-            Err(refused) => {
-                let refused = refused.count(gateway);
-                return AnswerFormat::Json.refuse(refused.status, &refused.text);
-            }
-        };
+    let connection = match other_protocol::open_stream_session(gateway, http).await {
+        Ok(connection) => connection,
+        Err(refused) => {
+            let refused = refused.count(gateway);
+            return AnswerFormat::Json.refuse(refused.status, &refused.text);
+        }
+    };
     let (caller, commands) = Caller::new();
     // A client repeats an operation that gets no `complete`, which is unsafe for a mutation.
     let may_repeat = !may_mutate(&request.query, request.operation_name.as_deref());

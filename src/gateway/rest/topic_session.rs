@@ -12,7 +12,6 @@ use super::answer::RestError;
 use super::request::RestRequest;
 use super::stream::QUIET;
 use super::topic_stream::EventFormat;
-use crate::gateway::observe::address_of;
 use crate::gateway::other_protocol;
 use protocol::ErrorCode;
 use session::{Caller, Feed, FeedEvent, FeedItem, MethodFailure};
@@ -24,8 +23,7 @@ pub(super) async fn follow(
     format: EventFormat,
 ) -> Result<HttpResponse, RestError> {
     let long_poll = rest.begin_long_poll()?;
-    let (head, address) = (rest.request.head(), address_of(&rest.request));
-    let opened = other_protocol::open_session(&rest.gateway, head, address, other_protocol::EXTENDED).await;
+    let opened = other_protocol::open_stream_session(&rest.gateway, &rest.request).await;
     let connection = opened.map_err(|refused| {
         let refused = refused.count(&rest.gateway);
         RestError::plain(refused.status.as_u16(), "REFUSED", refused.text)

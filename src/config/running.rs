@@ -119,16 +119,26 @@ impl RunningConfig {
     /// Reads the sources again. `source` is why. What is wrong with them is logged, and changes
     /// nothing.
     pub async fn reload(&self, source: &'static str) {
+        let before = self.0.config.read().audited();
         match self.change(&NewConfig::Reload, ChangedBy { source, user: None }).await {
             Ok(Some(version)) => {
                 tracing::info!(version = version.version, "the configuration was changed");
                 let entry = config_entry(&version.changes);
-                if let Err(error) = self.0.audit.record(&AuditCaller::server(), entry).await {
-                    tracing::error!(%error, "the change is missing in the audit log");
+                match self.0.audit.record(&AuditCaller::server(), entry).await {
+                    Ok(()) => self.mark_audited(&before).await,
+                    Err(error) => tracing::error!(%error, "the change is missing in the audit log"),
                 }
             }
             Ok(None) => tracing::info!("the configuration is as it was"),
             Err(error) => tracing::error!(%error, "the configuration was not changed"),
+        }
+    }
+
+    /// Notes that the audit log has the change since `before`, so that no start records it again.
+    async fn mark_audited(&self, before: &Json) {
+        let after = self.0.config.read().audited();
+        if let Err(error) = self.0.audit.advance_config_baseline(before, &after).await {
+            tracing::warn!(%error, "the next start may record a wrong change in the audit log");
         }
     }
 
@@ -222,7 +232,14 @@ impl ConfigControl for RunningConfig {
 
     fn apply(&self, new: NewConfig, by: ChangedBy) -> BoxFuture<Result<Option<ConfigVersion>, ConfigError>> {
         let running = self.clone();
-        Box::pin(async move { running.change(&new, by).await })
+        Box::pin(async move {
+            let before = running.0.config.read().audited();
+            let version = running.change(&new, by).await?;
+            if version.is_some() {
+                running.mark_audited(&before).await;
+            }
+            Ok(version)
+        })
     }
 
     fn versions(&self) -> Vec<ConfigVersion> {
@@ -270,18 +287,20 @@ impl Config {
         let is_change = |it: &ConfigVersion| it.source != "start" && it.at >= read_ms;
         // A version that was deleted may have changed any option.
         let is_incomplete = versions.first().is_some_and(|first| first.version > 1 && first.at >= read_ms);
-        let Some(last) = versions.last().filter(|_| is_incomplete || versions.iter().any(is_change)) else {
+        if !is_incomplete && !versions.iter().any(is_change) {
             return Ok(self.clone());
-        };
+        }
         let was_changed = |key: &String| {
             versions
                 .array_windows()
                 .any(|[old, new]| is_change(new) && old.values.get(key) != new.values.get(key))
         };
-        // A leader that has started since may have reverted a change by its file.
-        let mut values = last.values.clone();
-        values.retain(|key, _| is_incomplete || was_changed(key));
-        self.with_values(values)
+        // A leader that has started since may have reverted a change by its file. And a rate limit
+        // policy may be in the files of only some nodes.
+        let last_value = |key: &String| versions.iter().rev().find_map(|it| it.values.get(key)).cloned();
+        let own = self.live_values();
+        let changed = own.keys().filter(|key| is_incomplete || was_changed(key));
+        self.with_values(changed.filter_map(|key| Some((key.clone(), last_value(key)?))).collect())
     }
 }
 

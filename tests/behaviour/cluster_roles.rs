@@ -163,6 +163,26 @@ fn a_change_of_the_configuration_reaches_a_node_that_is_starting() {
 }
 
 #[test]
+fn a_leader_that_lacks_a_policy_keeps_the_other_changes_without_recording_them_again() {
+    let mut cluster = Cluster::start("serve", &format!("{LATE_ELECTIONS}{ADMINISTRATED}"));
+    let other = cluster.leader();
+    let (first, next) = ((other + 1) % 3, (other + 2) % 3);
+    let policy = "limits.policies.mail = { methods = [\"mail:*\"], capacity = 9, refill = 1, per = \"1h\" }";
+    cluster.configure(&format!("{LATE_ELECTIONS}{ADMINISTRATED}{policy}"));
+    cluster.stop(first);
+    cluster.run(first);
+    transfer(&cluster, first);
+    let values = json!({ "connections.max": 77, "limits.policies.mail.capacity": 4 });
+    call(&cluster, first, "config:apply", &json!({ "values": values }));
+    transfer(&cluster, next);
+    assert_eq!(call(&cluster, next, "config:get", &json!({}))["connections"]["max"], 77);
+    let newest = call(&cluster, next, "audit:list", &json!({ "action": "config.change", "limit": 1 }));
+    assert!(newest["records"][0]["after"]["connections"].is_null(), "{newest}");
+    transfer(&cluster, first);
+    assert_eq!(call(&cluster, first, "config:get", &json!({}))["limits"]["policies"]["mail"]["capacity"], 4);
+}
+
+#[test]
 fn a_new_leader_neither_looks_like_a_change_of_the_configuration_nor_undoes_one() {
     let mut cluster = Cluster::start("serve", ADMINISTRATED);
     let first = cluster.leader();

@@ -57,8 +57,10 @@ async fn the_deliveries_of_a_webhook_take_a_bounded_room() {
     assert!((15..=22).contains(&kept), "{kept} of 400 KB");
     IS_DOWN.store(true, Ordering::SeqCst);
     let again = format!("{path}/{}", text(&caller.get(&format!("{path}?limit=1")).await.1["data"][0]["id"]));
-    for _ in 0..25 {
-        caller.post(&again, Value::Null).await;
+    futures_util::future::join_all((0..60).map(|_| caller.post(&again, Value::Null))).await;
+    let kept = server.store().view().count(b"research:delivery:");
+    assert!(kept <= 43, "{kept} of 400 KB");
+    for by_hand in [again, format!("/api/v1/webhooks/{id}/test")] {
+        assert_eq!(caller.post(&by_hand, Value::Null).await.1["error"]["code"], "QUOTA_EXCEEDED");
     }
-    assert_eq!(caller.post(&again, Value::Null).await.1["error"]["code"], "QUOTA_EXCEEDED");
 }

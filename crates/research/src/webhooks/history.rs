@@ -14,16 +14,15 @@ const KEPT_BYTES_MAX: usize = 8 << 20;
 /// Deliveries beyond those that are read when one ends. More than one, so that they become fewer.
 const EXAMINED_MAX: usize = 32;
 
-/// Checks that a webhook has room for a redelivery: its short request copies a long body, and only
-/// deliveries that have ended make room.
+/// Checks that a webhook has room for a delivery by hand: its short request copies a long body, and
+/// only deliveries that have ended make room.
 pub(super) fn check_room(view: &View, webhook: RecordId<Webhook>) -> Result<(), ResearchError> {
     let prefix = deliveries_of(webhook);
-    let newest = records::newest::<Delivery>(view, &prefix, 0, KEPT_MAX).ids;
-    let values = newest.iter().filter_map(|id| view.value(format!("{prefix}{}", id.digits()).as_bytes()));
-    match values.map(Value::len).sum::<usize>() <= 2 * KEPT_BYTES_MAX {
+    let bytes = || view.prefix(prefix.as_bytes()).map(|(_, entry)| entry.value.len()).sum::<usize>();
+    match view.count(prefix.as_bytes()) < 2 * KEPT_MAX && bytes() <= 2 * KEPT_BYTES_MAX {
         true => Ok(()),
         false => Err(ResearchError::Full(
-            "the webhook has more than 8 MiB of deliveries that wait or were cancelled".to_owned(),
+            "the webhook has 1,000 deliveries or 8 MiB of them that wait or were cancelled".to_owned(),
         )),
     }
 }

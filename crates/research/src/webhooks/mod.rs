@@ -23,6 +23,7 @@ use crate::id::{Record, RecordId, Time};
 use crate::options::ResearchOptions;
 use crate::projects::Projects;
 use crate::records::{self, RecordChange, RecordStore};
+use base::Bulkhead;
 use jobs::{Backoff, JobOwner, JobQueue, NewJob};
 use store::{Command, View};
 
@@ -45,6 +46,8 @@ pub struct Webhooks {
     pub(crate) projects: Projects,
     pub(crate) queue: Option<JobQueue>,
     pub(crate) options: ResearchOptions,
+    /// One delivery by hand at a time for each webhook, so that each sees those before it.
+    pub(crate) redeliveries: Bulkhead,
 }
 
 impl Webhooks {
@@ -183,16 +186,19 @@ impl Webhooks {
     /// the id of the new delivery.
     ///
     /// # Errors
-    /// If the caller has no such webhook or delivery, it may not be called, or there is no queue.
+    /// If the caller has no such webhook or delivery, it may not be called or has too many
+    /// deliveries, or there is no queue.
     pub async fn redeliver(
         &self,
         actor: &Actor,
         id: RecordId<Webhook>,
         delivery: Option<RecordId<Delivery>>,
     ) -> Result<RecordId<Delivery>, ResearchError> {
+        let _alone = self.redeliveries.acquire(id.digits()).await;
         let view = self.records.view();
         let webhook = self.own(&view, actor, id)?;
         self.check_delivers(&webhook)?;
+        history::check_room(&view, id)?;
         let (event, body) = match delivery {
             None => {
                 let now = Time(self.records.store.now_ms());
@@ -201,7 +207,6 @@ impl Webhooks {
             }
             Some(delivery) => {
                 let known = self.delivery(&view, id, delivery)?;
-                history::check_room(&view, id)?;
                 (known.event, known.body)
             }
         };

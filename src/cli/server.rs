@@ -212,6 +212,8 @@ impl ServerArgs {
                 true => urls::connect(&self.url, &self.anonymous_options(ANSWER_TIMEOUT)).await?,
                 false => self.connect(ANSWER_TIMEOUT).await?,
             };
+            // The server limits each call, and allows a backup an hour.
+            peer.start_heartbeat(ANSWER_TIMEOUT);
             let answer = peer.call(request).await;
             let _ = tokio::time::timeout(Duration::from_secs(1), peer.close()).await;
             match answer {
@@ -228,7 +230,7 @@ fn block_on<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<
 
 const UNREADABLE: &str = "the answer cannot be read; is the server of another version?";
 
-/// The longest wait for an answer. Hashing a password alone takes a noticeable time.
+/// The longest wait for a silent server. Hashing a password alone takes a noticeable time.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The silence after which a command reconnects. The leases of a worker wait 20 s if its follower

@@ -65,6 +65,7 @@ enum Command {
         /// The topic, such as server:notice.
         topic: String,
         /// The data as JSON.
+        #[arg(value_parser = str::parse::<Json>)]
         data: Json,
     },
 }

@@ -75,6 +75,20 @@ async fn accounts_are_looked_after_from_the_command_line() {
 }
 
 #[tokio::test]
+async fn the_audit_log_is_listed_beyond_one_page() {
+    let server = server();
+    let root = crate::accounts::admin(&server).await;
+    let mut peer = server.peer().await;
+    peer.request("auth:authenticate", &serde_json::json!({ "accessToken": root })).await.unwrap();
+    for number in 0..1_100 {
+        let role = serde_json::json!({ "name": "keeper", "permissions": [format!("app:p{number}")] });
+        peer.request("roles:set", &role).await.unwrap();
+    }
+    let listed = reported(&asked(&server, &root, &["audit", "list", "--limit", "1050"], "").await);
+    assert_eq!(listed.lines().collect::<std::collections::HashSet<_>>().len(), 1_050);
+}
+
+#[tokio::test]
 async fn a_login_is_saved_for_its_server_until_the_logout() {
     let (server, other) = (server(), server());
     let home = tempfile::tempdir().unwrap();

@@ -228,6 +228,20 @@ async fn an_export_goes_on_over_a_new_connection() {
     assert!(std::fs::read_to_string(out.path().join("a")).unwrap() == text);
 }
 
+#[test]
+fn an_export_writes_nothing_if_a_folder_is_in_the_way_of_a_file() {
+    let (server, work, out) =
+        (TestServer::start(), tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let id = reported(&helios(&server, &["create", "{}"]));
+    for (folder, name) in [(&work, "a"), (&work, "z"), (&out, "z/old")] {
+        write(folder.path(), name, "text");
+    }
+    reported(&helios(&server, &["commit", &id, "--work", work.path().to_str().unwrap()]));
+    let export = helios(&server, &["materialize", &id, "--out", out.path().to_str().unwrap()]);
+    assert!(String::from_utf8_lossy(&export.stderr).contains("z is in the way"), "{export:?}");
+    assert!(!out.path().join("a").exists());
+}
+
 #[tokio::test]
 async fn an_export_that_cannot_be_written_keeps_the_previous_file() {
     let (server, out) = (TestServer::start(), tempfile::tempdir().unwrap());

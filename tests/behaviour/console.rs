@@ -158,8 +158,12 @@ async fn the_methods_behind_the_views_have_verbs_on_the_command_line() {
         frames.try_recv().ok()
     })
     .await;
-    run(&format!("sessions notify {id} server:notice \"lunch\""));
-    ann.expect(|it| format!("{it:?}").contains("lunch")).await.unwrap();
+    run(&format!("sessions notify {id} server:notice [\"lunch\"]"));
+    ann.expect(
+        |it| matches!(it, helios::client::Received::Notification { data, .. } if *data == json!(["lunch"])),
+    )
+    .await
+    .unwrap();
     run(&format!("sessions disconnect {id} --end"));
     assert_eq!(crate::accounts_sockets::closed(&mut ann).await, 1008);
     assert!(watching.wait().unwrap().success() && frames.iter().any(|frame| frame.contains("lunch")));

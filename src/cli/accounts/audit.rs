@@ -59,8 +59,8 @@ enum Command {
 pub(in crate::cli) fn run(args: AuditArgs) -> anyhow::Result<ExitCode> {
     let verified = match args.command {
         Command::List { limit, action, user, target, json } => {
-            let params = AuditListParams { limit: Some(limit), action, user, target, ..Default::default() };
-            let records = args.server.call(api::AUDIT_LIST.with(&params))?.records;
+            let params = AuditListParams { action, user, target, ..Default::default() };
+            let records = newest(&args.server, params, limit)?;
             if json {
                 print_json_lines(&records)?
             } else {
@@ -78,6 +78,23 @@ pub(in crate::cli) fn run(args: AuditArgs) -> anyhow::Result<ExitCode> {
     };
     print_json(&verified)?;
     Ok(if verified.intact { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// Reads pages until there are `limit` records. One without a match may be followed by others.
+fn newest(
+    server: &ServerArgs,
+    mut params: AuditListParams,
+    limit: usize,
+) -> anyhow::Result<Vec<AuditRecord>> {
+    let mut records = Vec::new();
+    while records.len() < limit {
+        params.limit = Some(limit - records.len());
+        let page = server.call(api::AUDIT_LIST.with(&params))?;
+        records.extend(page.records);
+        let Some(before) = page.before else { break };
+        params.before = Some(before);
+    }
+    Ok(records)
 }
 
 fn list(records: &[AuditRecord]) -> anyhow::Result<()> {

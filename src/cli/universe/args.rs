@@ -68,7 +68,8 @@ pub(super) enum UniverseCommand {
         /// symbolic links.
         #[arg(long, value_name = "FOLDER")]
         work: Option<PathBuf>,
-        /// Also tags the commit with this name.
+        /// Also tags the commit with this name. All universes share the names: an existing tag
+        /// moves here.
         #[arg(long, value_name = "NAME")]
         tag: Option<String>,
     },

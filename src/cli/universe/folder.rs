@@ -189,6 +189,7 @@ pub(super) async fn export_folder(
     } else if state.is_some() || is_too_large {
         err!("the JSON state is left out: the universe has a file {STATE}");
     }
+    files.iter().try_for_each(|(name, _)| destination(out, name).map(drop))?;
     files.iter().try_for_each(|(name, content)| write(out, name, content))?;
     if is_too_large && !is_hidden {
         bail!(
@@ -199,9 +200,9 @@ pub(super) async fn export_folder(
     Ok(ExitCode::SUCCESS)
 }
 
-/// Writes a file below the folder `out`. Refuses names that would lead out of it, because the
-/// server is not trusted.
-fn write(out: &Path, name: &str, content: &[u8]) -> anyhow::Result<()> {
+/// The path for a file below the folder `out`. Refuses names that would lead out of it, because the
+/// server is not trusted, and those that a folder or another file is in the way of.
+fn destination(out: &Path, name: &str) -> anyhow::Result<PathBuf> {
     let fine =
         !name.is_empty() && Path::new(name).components().all(|part| matches!(part, Component::Normal(_)));
     if !fine || name.contains('\\') {
@@ -209,10 +210,19 @@ fn write(out: &Path, name: &str, content: &[u8]) -> anyhow::Result<()> {
     }
     let path = out.join(name);
     for above in path.ancestors().take_while(|above| *above != out) {
-        if above.symlink_metadata().is_ok_and(|found| found.is_symlink()) {
+        let Ok(found) = above.symlink_metadata() else { continue };
+        if found.is_symlink() {
             bail!("refused to write through the symbolic link {}", above.display());
         }
+        if found.is_dir() == (above == path) {
+            bail!("{} cannot be written: {} is in the way", path.display(), above.display());
+        }
     }
+    Ok(path)
+}
+
+fn write(out: &Path, name: &str, content: &[u8]) -> anyhow::Result<()> {
+    let path = destination(out, name)?;
     let failed = || format!("{} cannot be written", path.display());
     fs::create_dir_all(path.parent().unwrap_or(out)).with_context(failed)?;
     replace_file(&path, content).with_context(failed)

@@ -1,7 +1,7 @@
 // MessagePack for the types of JSON, and binary data.
 
 const utf8 = new TextEncoder();
-const text = new TextDecoder('utf-8', { fatal: true });
+const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Maximum nesting depth, so that a frame cannot exhaust the stack. */
 const DEPTH_MAX = 1000;
@@ -160,10 +160,6 @@ export function decode(bytes) {
   };
   const str = (/** @type {number} */ length) => text.decode(bytes.subarray(take(length), at));
   const bin = (/** @type {number} */ length) => bytes.slice(take(length), at);
-  const toNumber = (/** @type {bigint} */ value) => {
-    const number = Number(value);
-    return Number.isSafeInteger(number) ? number : value;
-  };
   const list = (/** @type {number} */ length, /** @type {number} */ depth) => {
     const items = [];
     for (let index = 0; index < length; index += 1) items.push(read(depth + 1));
@@ -186,7 +182,7 @@ export function decode(bytes) {
    */
   const read = (depth) => {
     if (depth > DEPTH_MAX) throw new RangeError('nested too deep');
-    const marker = view.getUint8(take(1));
+    const marker = size(1);
     if (marker < 0x80) return marker;
     if (marker < 0x90) return map(marker & 0x0f, depth);
     if (marker < 0xa0) return list(marker & 0x0f, depth);
@@ -204,11 +200,11 @@ export function decode(bytes) {
       case 0xcc: return size(1);
       case 0xcd: return size(2);
       case 0xce: return size(4);
-      case 0xcf: return toNumber(view.getBigUint64(take(8)));
+      case 0xcf: return Number(view.getBigUint64(take(8)));
       case 0xd0: return view.getInt8(take(1));
       case 0xd1: return view.getInt16(take(2));
       case 0xd2: return view.getInt32(take(4));
-      case 0xd3: return toNumber(view.getBigInt64(take(8)));
+      case 0xd3: return Number(view.getBigInt64(take(8)));
       case 0xd9: return str(size(1));
       case 0xda: return str(size(2));
       case 0xdb: return str(size(4));

@@ -326,6 +326,7 @@ export class KeyStore extends Store {
       clearTimeout(retry);
       off();
       watch.end();
+      watch.entries.clear();
     };
   }
 

@@ -33,7 +33,8 @@ export class TabAccount {
   /** @param {'logout' | 'logoutAll'} operation @private */
   endLogin(operation) {
     /** @type {any} */ (this.client).logOutLocally(operation);
-    return this.ask(operation);
+    // Whatever the default is: the worker forgets the login also while it has no connection.
+    return this.client.request('tabs:account', { operation, parameters: [] }, this.client.state === 'connected' ? { queue: 'wait' } : {});
   }
 
   /**

@@ -87,7 +87,11 @@ export class TabHub {
     client.onText((text) => this.tell({ data: text }));
     client.onJson((value) => this.tell({ data: JSON.stringify(value) }));
     client.onBinary((bytes) => this.tell({ data: new Uint8Array(bytes) }));
-    client.events.on('disconnected', ({ code, reason, retryInMs }) => retryInMs === null && this.close(code, reason));
+    client.events.on('disconnected', ({ code, reason, retryInMs }) => {
+      if (retryInMs === null) this.close(code, reason);
+      // Without a session, the watches of the tabs end with the connection.
+      else if (!client.session) this.close(1006, 'the connection was lost');
+    });
     client.on('**', (data, { topic }) => OWN.includes(topic) || CONTROL.test(topic) || this.notify(topic, data));
     // Calls of the server go to a tab that has the method.
     client.methods.call = (request, send) => this.call(request, send);
@@ -162,6 +166,8 @@ export class TabHub {
     const { hello } = this.client;
     this.count += 1;
     tab.send({ type: 'notification', id: null, topic: 'hello', data: { ...hello, session: `${hello?.session}:${this.count}`, recovery: undefined, account: this.account } });
+    // The tab was closed with the last connection, and has not heard of this one.
+    if (!this.client.session) tab.send({ type: 'notification', id: null, topic: 'tabs:connection', data: { state: this.client.state } });
     this.outbox.flush();
   }
 
@@ -174,8 +180,11 @@ export class TabHub {
   async call(request, send) {
     const { id, method } = request;
     for (const tab of [...this.tabs].reverse()) {
+      if (!this.tabs.has(tab)) continue;
       const response = await tab.call(request, send);
-      if (response && response.error?.code !== 'METHOD_NOT_FOUND') return response;
+      // Its handler may have begun, so no other tab gets the call.
+      if (!response) return { type: 'response', id, error: { code: 'REQUEST_INTERRUPTED', message: 'The tab that had the call was closed' } };
+      if (response.error?.code !== 'METHOD_NOT_FOUND') return response;
     }
     return { type: 'response', id, error: { code: 'METHOD_NOT_FOUND', message: `Method ${method} not found` } };
   }

@@ -15,6 +15,9 @@ const LINGER_MS = 5_000;
 /** Publications that are read at once from the history. */
 const PAGE = 1_000;
 
+/** The limit of the server for what a member says about itself. */
+const ABOUT_BYTES_MAX = 1_024;
+
 /** The tag with the tab that does not want its own publication back. The server only knows the session of all tabs. */
 export const PUBLISHER = 'helios:tab';
 
@@ -32,6 +35,7 @@ export class TabTopics {
    * @param {{ topic: string, since?: string, filter?: Record<string, string | string[]>, presence?: boolean, about?: any }} request
    */
   async subscribe(tab, { topic, since, filter = {}, presence = false, about }) {
+    checkAbout(about);
     const interests = this.interests.get(topic) ?? new Map();
     this.interests.set(topic, interests);
     /** @type {TabInterest} */
@@ -218,6 +222,19 @@ export class TabTopics {
     this.interests.delete(topic);
     void this.client.subscription(topic)?.unsubscribe();
   }
+}
+
+/**
+ * Refuses what the server would refuse, which would end the subscription of all tabs.
+ * @param {unknown} about
+ */
+function checkAbout(about) {
+  const refuse = (/** @type {string} */ problem) => {
+    throw new StarlingError('VALIDATION_ERROR', `/about: ${problem}`);
+  };
+  const isCut = (/** @type {unknown} */ text) => typeof text === 'string' && /\p{Surrogate}/u.test(text);
+  const json = JSON.stringify(about, (name, value) => (isCut(name) || isCut(value) ? refuse('has a lone surrogate') : value));
+  if (new TextEncoder().encode(json).length > ABOUT_BYTES_MAX) refuse(`has more than ${ABOUT_BYTES_MAX} bytes`);
 }
 
 /**

@@ -30,6 +30,20 @@ const ACK_AGAIN_MS = 1_000;
 /** Whether the server is busy, or a crash or `disconnect()` has cut a request off. That is no failure of the job. */
 const isTemporary = (/** @type {any} */ error) => error.retryable || error.code === 'REQUEST_INTERRUPTED' || error.code === 'REQUEST_CANCELLED';
 
+/** The longest reason of a failure, in UTF-16 code units. */
+const REASON_MAX = 10_000;
+
+/**
+ * The error of a handler as the server accepts it: a refused one would keep the lease until it expires.
+ * @param {any} error
+ */
+function failureOf(error) {
+  // `JSON.parse` quotes half of an emoji in its message, and so may the cut.
+  const reason = String(error?.message ?? error).slice(0, REASON_MAX).replace(/\p{Surrogate}/gu, '\ufffd');
+  const delayMs = Math.max(0, Math.ceil(error?.retryAfterMs ?? NaN));
+  return { reason, permanent: error?.permanent === true, delayMs: Number.isSafeInteger(delayMs) ? delayMs : undefined };
+}
+
 /** Leases jobs and runs their handlers until it is stopped. Leases survive reconnects. */
 export class Worker {
   /**
@@ -48,6 +62,8 @@ export class Worker {
     /** Whether `running` has each live lease that a worker of this name has received. A generated name has no predecessor. */
     this.knowsAllLeases = name !== given;
     this.stopped = false;
+    /** The grace of `stop` is over: leases that were still on their way return to the queue. */
+    this.isPastGrace = false;
     /** During a replay, the jobs that wait for its end: their loss may follow in it. @type {(() => void)[] | null} */
     this.waiting = null;
     this.ack = createBatcher(client, 'jobs:ack', 'acks', RELIABLE);
@@ -77,6 +93,7 @@ export class Worker {
       if (this.client.state !== 'disconnected') await stopped;
     };
     if (graceMs > 0) await within(graceMs, stopLeasing(true).then(() => Promise.all([...this.running.values()].map(({ done }) => done))));
+    this.isPastGrace = true;
     for (const entry of this.running.values()) entry.abort('stopped');
     await within(5_000, stopLeasing(false));
     this.registration.stop();
@@ -125,6 +142,7 @@ export class Worker {
 
   /** @param {any} job */
   run(job) {
+    if (this.isPastGrace) return;
     // A new lease replaces the previous attempt.
     this.running.get(job.id)?.abort('lease_expired');
     const entry = new RunningJob(job.leaseToken);
@@ -182,9 +200,8 @@ export class Worker {
       const forget = () => void (this.knowsAllLeases = false);
       // The client disconnected, so the acknowledgement may or may not have arrived. The lease expires.
       if (error?.code === 'REQUEST_CANCELLED' && this.client.state === 'disconnected') return forget();
-      const failure = { reason: String(error?.message ?? error), permanent: error?.permanent === true, delayMs: error?.retryAfterMs };
       // If this fails too, the lease expires.
-      await this.report(entry, () => request('jobs:nack', failure)).catch(({ code }) => entry.aborted || code === 'LEASE_LOST' || forget());
+      await this.report(entry, () => request('jobs:nack', failureOf(error))).catch(({ code }) => entry.aborted || code === 'LEASE_LOST' || forget());
     } finally {
       clearInterval(timer);
     }

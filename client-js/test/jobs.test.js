@@ -459,3 +459,26 @@ test('a lease that is replayed together with its loss does not start its handler
   await Promise.all([kept.result(), next.result()]);
   assert.deepEqual(started, ['kept', 'next']);
 });
+
+test('an error that the server could not read still fails its job at once', async () => {
+  const [boss, hand, type] = [await connected(), await connected(), fresh()];
+  const errors = [{ message: 'half \ud83d' }, { message: 'x'.repeat(2e6) }, { retryAfterMs: 10.5 }, { retryAfterMs: -1 }];
+  const worker = new Worker(hand, { [type]: (number, { attempt }) => attempt > 1 || Promise.reject({ retryAfterMs: 0, ...errors[number] }) });
+  const jobs = await Promise.all(errors.map((_, number) => boss.jobs.enqueue(type, number)));
+  await until('all are done', async () => (await Promise.all(jobs.map((job) => job.load()))).every(({ status }) => status === 'DONE'));
+  await worker.stop();
+});
+
+test('a lease that arrives after a worker was stopped starts no handler', async () => {
+  const [boss, { client, line }, type] = [await connected(), await wired(), fresh()];
+  let started = false;
+  const worker = new Worker(client, { [type]: () => (started = true) });
+  await worker.ready;
+  line.freeze();
+  const job = await boss.jobs.enqueue(type);
+  await until('it is leased', async () => (await job.load()).status === 'IN_PROGRESS');
+  const stopped = worker.stop({ graceMs: 0 });
+  line.cut();
+  await stopped;
+  assert.deepEqual([started, (await job.load()).status], [false, 'PENDING']);
+});

@@ -283,3 +283,51 @@ test('after a gap, a tab has the position in the new history', async (t) => {
   await until('there is a gap', () => gaps.length);
   assert.deepEqual(gaps, [shared.subscription('demo:lost').position]);
 });
+
+test('a tab logs out in an outage although the default is to fail', async (t) => {
+  const { line, storage } = await earlierVisit(t);
+  startWorker({ queue: 'fail' });
+  const tab = await openTab(line.url, { storage, queue: 'fail' });
+  line.lead(1);
+  line.cut();
+  await until('the tab knows', () => tab.offline);
+  await assert.rejects(tab.account.logout(), { code: 'CONNECTION_LOST' });
+  assert.deepEqual([tab.account.user, [...storage.items.keys()]], [null, []]);
+});
+
+test('a tab whose description is invalid does not end the subscription of the others', async () => {
+  const { line, tab, seen } = await subscribedTab('demo:about');
+  const other = await openTab(line.url);
+  for (const about of ['é'.repeat(512), { name: '😀'.slice(0, 1) }]) {
+    await assert.rejects(other.subscribe('demo:about', () => {}, { about }).ready, { code: 'VALIDATION_ERROR' });
+  }
+  await tab.publish('demo:about', 1);
+  await until('it arrives', () => seen.includes(1));
+});
+
+test('the watch of a tab outlives a connection without a session', async () => {
+  const line = await cable(server.port);
+  cables.push(line);
+  startWorker({ session: false });
+  const [tab, states] = [await openTab(line.url, { session: false }), []];
+  tab.on('tabs:connection', ({ state }) => states.push(state));
+  const watch = new KeyValue(tab).watchKey('sessionless');
+  await watch.ready;
+  const { attempt } = watch;
+  await line.cutAndWait();
+  await until('it watches again', () => watch.attempt > attempt && watch.number !== null);
+  await new KeyValue(await connected()).set('sessionless', 1);
+  await until('it has the key', () => watch.entries.has('sessionless'));
+  assert.equal(states.at(-1), 'connected');
+});
+
+test('a call whose tab is closed does not run again in another tab', async () => {
+  const { tab, shared } = await startHub(server.url);
+  const [other, ran] = [await openTab(server.url), []];
+  for (const one of [tab, other]) one.method('page:print', () => new Promise(() => ran.push(one)));
+  const called = shared.request('demo:callme', { method: 'page:print' });
+  await until('it runs', () => ran.length);
+  ran[0].disconnect();
+  await assert.rejects(called, ({ code, details }) => JSON.stringify([code, details]).includes('REQUEST_INTERRUPTED'));
+  assert.equal(ran.length, 1);
+});

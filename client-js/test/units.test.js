@@ -94,13 +94,14 @@ test('notifications that wait when the client gives up are told', async () => {
 test('MessagePack gives back what it was given', () => {
   const values = [
     null, true, false, 0, 127, 128, 255, 256, 65535, 65536, 2 ** 32 - 1, 2 ** 32, Number.MAX_SAFE_INTEGER, -1, -32, -33, -128,
-    -129, -32768, -32769, -(2 ** 31), -(2 ** 31) - 1, Number.MIN_SAFE_INTEGER, 1.5, -0, Infinity, '', 'é', 'x'.repeat(31),
+    -129, -32768, -32769, -(2 ** 31), -(2 ** 31) - 1, Number.MIN_SAFE_INTEGER, 1.5, -0, Infinity, '', 'é', '\ufeffa', 'x'.repeat(31),
     'x'.repeat(32), 'x'.repeat(300), 'x'.repeat(70_000), [], [1, [2, [3]]], Array(20).fill(1), Array(70_000).fill(0), {},
     { a: { b: [null] } }, Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`k${at}`, at])),
   ];
   for (const value of values) assert.deepEqual(decode(encode(value)), value);
   assert.deepEqual(decode(encode(new Uint8Array([1, 2]))), new Uint8Array([1, 2]));
   assert.deepEqual(decode(encode({ bytes: Buffer.from([1, 2]) })), { bytes: new Uint8Array([1, 2]) });
+  assert.equal(decode(new Uint8Array([0xcf, 0x10, 0, 0, 0, 0, 0, 0, 1])), 2 ** 60, 'rounded, as in JSON');
   assert.deepEqual(decode(encode({ a: undefined, b: 1 })), { b: 1 });
   assert.equal(decode(encode(new Date(0))), '1970-01-01T00:00:00.000Z');
   const sneaky = decode(encode(JSON.parse('{"__proto__":{"polluted":true}}')));

@@ -9,7 +9,8 @@
  * ```
  *
  * Changes should be idempotent, like this one. A publication can arrive before the answer, and the change is then applied to
- * a value that has it already: `count + 1` would show one too many until the answer comes.
+ * a value that has it already: `count + 1` would show one too many until the answer comes. A value that arrives before the
+ * answer is taken to include the change, so the server must publish each change to its author too (no `echo: false`).
  * @template Value
  */
 export class Optimistic<Value> {

@@ -18,6 +18,8 @@ export class Worker {
     /** Whether `running` has each live lease that a worker of this name has received. A generated name has no predecessor. */
     knowsAllLeases: boolean;
     stopped: boolean;
+    /** The grace of `stop` is over: leases that were still on their way return to the queue. */
+    isPastGrace: boolean;
     /** During a replay, the jobs that wait for its end: their loss may follow in it. @type {(() => void)[] | null} */
     waiting: (() => void)[] | null;
     ack: (item: object) => Promise<any>;

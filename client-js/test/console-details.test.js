@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
 import { Starling } from '../src/node.js';
+import { Universes } from '../src/universes.js';
 import { ADMIN, findings, login, openBrowser, openPage, options } from './console-browser.js';
 import { startServer } from './helper.js';
 
@@ -195,4 +196,24 @@ test('a sample is called one and has no numbers; an algorithm that has not run i
   await page.view('research/louvain?tab=algorithms&of=graph');
   await page.locator('.facts', { hasText: 'Runs' }).waitFor();
   assert.doesNotMatch(await page.textContent('.facts'), /sample/);
+});
+
+test('a merge asks for more conflicts than one error lists', options, async (t) => {
+  const client = new Starling(server.url, { session: false });
+  await client.connect();
+  t.after(() => client.disconnect());
+  await client.account.login('root', 'root password');
+  const state = (value) => Object.fromEntries(Array.from({ length: 130 }, (_, number) => [`k${number}`, value]));
+  const ours = await new Universes(client).create(state(0));
+  const theirs = await ours.fork(state(1));
+  await ours.update(state(2));
+  await page.view(`universes/${ours.id}?tab=compare&with=${theirs.id}`);
+  await page.press('Merge into this one');
+  for (const title of ['100 of 130 conflicts', '30 conflicts']) {
+    await page.locator(`#dialog-title:text-is("${title}")`).waitFor();
+    await page.locator('dialog select').first().selectOption('theirs');
+    await page.answer('Merge');
+  }
+  await page.said('Merged.');
+  assert.equal(Object.values(await ours.state()).filter((value) => value === 1).length, 2);
 });

@@ -61,10 +61,10 @@ const revalidators = new Set();
 let revalidation;
 
 /** Calls a method that changes something. Then all queries on the screen are revalidated, once for a series of calls. */
-export async function call(method, params) {
+export async function call(method, params, options) {
   checkConnection();
   clearTimeout(revalidation);
-  const answer = client.request(method, params ?? null);
+  const answer = client.request(method, params ?? null, options);
   // Also after a failure: earlier calls of its series may have changed something.
   const cause = await answer.then(() => 'change', () => 'failure');
   revalidation = setTimeout(() => revalidators.forEach(({ current }) => current(cause)));
@@ -136,8 +136,8 @@ export const following = (member) => ({ total }, answers) => {
 
 /**
  * Calls a method that returns a list in pages. `next` makes the parameters of the next page from the last answer and all, or null. The list
- * is not called anew by a timer once somebody has asked for more; after a `call`, all of its pages are.
- * @returns {{ rows: any[] | undefined, answer: any, more: (() => void) | null, held: boolean, error: any, reload: () => void }}
+ * is not called anew by a timer once somebody has asked for more; after a `call` or `refresh`, all of its pages are.
+ * @returns {{ rows: any[] | undefined, answer: any, more: (() => void) | null, held: boolean, error: any, reload: () => void, refresh: () => void }}
  */
 export function usePages(method, params, member, next = ({ cursor }) => cursor && { cursor }, { every = 0 } = {}) {
   // All pages, once somebody has asked for more than the first.
@@ -163,16 +163,19 @@ export function usePages(method, params, member, next = ({ cursor }) => cursor &
     stale.current = false;
     setPages(all);
   };
-  useRevalidation(() => {
+  // Loads all pages again, if there are several. If that fails, the first page shows why.
+  const reloadPages = useRef();
+  reloadPages.current = () => {
     stale.current = true;
-    // If that fails, the first page shows why.
-    if (busy || pages) loadPages(answers.length + Number(busy)).catch(first.reload);
-  });
+    return (busy || pages) && loadPages(answers.length + Number(busy)).catch(first.reload);
+  };
+  useRevalidation(() => reloadPages.current());
+  const refresh = () => reloadPages.current() || first.reload();
   const more = !first.data || !after(answers) ? null : async () => {
     if (busy) return;
     setBusy(true);
     await loadPages(answers.length + 1).finally(() => setBusy(false));
   };
   const held = every > 0 && pages !== null;
-  return { rows: first.data && answers.flatMap((answer) => answer[member]), answer: answers[0], more, held, error: first.error, reload: first.reload };
+  return { rows: first.data && answers.flatMap((answer) => answer[member]), answer: answers[0], more, held, error: first.error, reload: first.reload, refresh };
 }

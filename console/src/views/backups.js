@@ -9,10 +9,13 @@ import { Table } from '../ui/table.js';
 
 const t = texts.backups;
 
+/** The server allows these calls an hour, and answers when that is over. */
+const UNTIMED = { timeout: 0 };
+
 export function Backups() {
   const found = usePages('backups:list', {}, 'backups', following('backups'), { every: 10_000 });
   const create = async () => {
-    const { name, problem } = await call('backups:create');
+    const { name, problem } = await call('backups:create', null, UNTIMED);
     if (problem) throw new Error(t.incomplete(name, problem));
     return name;
   };
@@ -22,7 +25,7 @@ export function Backups() {
       <${Table} label=${texts.titles.backups} rows=${found.rows} more=${found.more} empty=${t.none} columns=${[
         [t.name, ({ name, unmanaged }) => html`<code>${name}</code> <${Copy} text=${name} /> ${unmanaged && html`<${Badge} kind="warn">${t.unmanaged}<//>`}`],
         [t.when, ({ createdAt }) => html`<${Time} at=${createdAt} />`],
-        ['', ({ name }) => html`<${Button} run=${() => call('backups:verify', { name })} done=${(it) => t.intact(number(it.keys), bytes(it.bytes))}>${t.verify}<//>`],
+        ['', ({ name }) => html`<${Button} run=${() => call('backups:verify', { name }, UNTIMED)} done=${(it) => t.intact(number(it.keys), bytes(it.bytes))}>${t.verify}<//>`],
       ]} />
       ${found.rows.some(({ unmanaged }) => unmanaged) && html`<p class="about">${t.aboutUnmanaged}</p>`}
       <p class="about">${t.restore} <code>helios backup restore ${to}/${t.theName} --data-dir ${t.newDirectory}</code></p>`}<//>

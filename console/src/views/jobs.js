@@ -81,7 +81,8 @@ const COUNTS = { DONE: 'done', DLQ: 'dlq', FAILED: 'failed', CANCELLED: 'cancell
 async function all(method, { type, status }) {
   const replay = method === 'jobs:replay';
   const { counts, types } = await query('jobs:stats');
-  const count = (type ? types[type] : counts)?.[COUNTS[status]] ?? 0;
+  // Only the first thousand types are counted.
+  const count = (type ? types[type] : counts)?.[COUNTS[status]];
   const what = `${t.some(count, t.status[status])}${type ? ` · ${type}` : ''}`;
   if (!(await confirmed(replay ? t.replayTitle(what) : t.purgeTitle(what), replay ? t.replayText : t.purgeText, replay ? t.replay : t.purge))) return false;
   const { replayed, left, reason, purged } = await call(method, { type: type || undefined, status });

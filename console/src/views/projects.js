@@ -60,7 +60,7 @@ export function threads(comments) {
 }
 
 function Comments({ id }) {
-  const list = useQuery('research:comments', { id, limit: 100 });
+  const list = usePages('research:comments', { id, limit: 100 }, 'comments', following('comments'));
   const [parent, setParent] = useState(null);
   const field = useRef(null);
   const [here, setHere] = useState([]);
@@ -68,7 +68,7 @@ function Comments({ id }) {
   const [begun] = useState(draftOf(draft) ?? '');
   // The topic of a project has its id without the underscore.
   useEffect(() => {
-    const subscription = client.subscribe(`research:${id.replace('_', '')}`, list.reload, { presence: true });
+    const subscription = client.subscribe(`research:${id.replace('_', '')}`, () => void list.refresh(), { presence: true });
     subscription.on('presence', () => subscription.members({ by: 'user' }).then(({ members }) => setHere(members), () => {}));
     subscription.ready.catch(() => {});
     return () => void subscription.unsubscribe().catch(() => {});
@@ -91,7 +91,7 @@ function Comments({ id }) {
     return true;
   };
   return html`${here.length > 0 && html`<p class="about">${t.here(here.map(({ user }) => user).join(', '))}</p>`}<h3>${t.comments}</h3>
-    <${Answer} of=${list}>${({ comments }) => html`<ol class="comments">${threads(comments).map((one) => html`<li key=${one.id} class=${`depth-${Math.min(one.depth, 9)}`}><b>${one.name}</b> <${Time} at=${one.createdAt} /><p>${one.deleted ? t.deletedComment : one.content}</p>
+    <${Answer} of=${{ ...list, data: list.rows }}>${(comments) => html`${list.more && html`<button type="button" class="more" onClick=${() => act(list.more)}>${texts.more}</button>`}<ol class="comments">${threads(comments).map((one) => html`<li key=${one.id} class=${`depth-${Math.min(one.depth, 9)}`}><b>${one.name}</b> <${Time} at=${one.createdAt} /><p>${one.deleted ? t.deletedComment : one.content}</p>
       ${!one.deleted && html`<${Button} class="quiet" run=${() => react(one)} aria-label=${t.likes(one.reactions['👍']?.length ?? 0)} aria-pressed=${(one.reactions['👍'] ?? []).includes(me.value?.userId)}>👍 ${one.reactions['👍']?.length ?? ''}<//><button type="button" class="quiet" onClick=${() => { setParent(one); field.current?.focus(); }}>${t.reply}</button>${one.userId === me.value?.userId && html`<${Button} class="quiet" run=${() => remove(one)}>${texts.delete}<//>`}`}</li>`)}</ol>`}<//>
     <form onSubmit=${send}><label class="field">${parent ? t.replyTo(parent.name) : t.comment}<textarea ref=${field} name="content" rows="2" required onInput=${({ target }) => keepDraft(draft, target.value)}>${begun}</textarea></label><div class="actions">${parent && html`<button type="button" onClick=${() => setParent(null)}>${texts.cancel}</button>`}<button type="submit" class="primary">${t.send}</button></div></form>`;
 }

@@ -2,7 +2,7 @@
 import { html } from 'htm/preact';
 
 import { to } from '../router.js';
-import { call, useQuery } from '../server.js';
+import { call, following, usePages, useQuery } from '../server.js';
 import { texts } from '../texts.js';
 import { fill } from '../ui/dialog.js';
 import { Answer, Button, Facts, Panel, Time } from '../ui/parts.js';
@@ -40,12 +40,12 @@ function Invitations() {
 }
 
 export function Mine() {
-  const news = useQuery('research:notifications', { limit: 100 }, { every: 10_000 });
+  const news = usePages('research:notifications', { limit: 100 }, 'notifications', following('notifications'), { every: 10_000 });
   const profile = useQuery('research:profile');
   const dismiss = (id) => call('research:dismiss', { id });
   return html`<${Invitations} />
-    <${Answer} of=${news}>${({ notifications }) => html`<${Panel} title=${t.news} actions=${notifications.length > 0 && html`<${Button} run=${() => dismiss(notifications[0].id)} done=${t.read}>${t.dismiss}<//>`}>
-      <${Table} label=${t.news} rows=${notifications} empty=${t.quiet} columns=${[[t.what, (one) => html`<${News} of=${one} />`], [t.when, (one) => html`<${Time} at=${one.at} />`]]} /><//>`}<//>
+    <${Answer} of=${{ ...news, data: news.rows }}>${(notifications) => html`<${Panel} title=${t.news} actions=${notifications.length > 0 && html`<${Button} run=${() => dismiss(notifications[0].id)} done=${t.read}>${t.dismiss}<//>`}>
+      <${Table} label=${t.news} rows=${notifications} more=${news.more} empty=${t.quiet} columns=${[[t.what, (one) => html`<${News} of=${one} />`], [t.when, (one) => html`<${Time} at=${one.at} />`]]} /><//>`}<//>
     <${Answer} of=${profile}>${(one) => html`<${Panel} title=${t.profile} actions=${html`<${Button} run=${() => edit(one)} done=${texts.saved}>${texts.change}<//>`}>
       <${Facts} of=${{ [t.name]: one.name, [t.organization]: one.organization || '–', [t.domains]: one.domains.map((name) => domains[name]).join(', ') || '–' }} />${one.bio && html`<p>${one.bio}</p>`}<//>`}<//>`;
 }

@@ -107,28 +107,34 @@ function History({ id }) {
   ]} />`}<//>`;
 }
 
-/** Chooses a side for each conflict of a merge, then merges. */
-const resolve = (target, source, conflicts) => fill({
-  title: t.conflicts(conflicts.length),
+/** Asks for a side of each conflict that an error lists. Resolves to what `send` returns, or false. */
+const chooseSides = ({ conflicts, count }, send) => fill({
+  title: t.conflicts(conflicts.length, count),
   text: t.conflictsText,
   action: t.merge,
   fields: conflicts.map(({ path, ours, theirs }) => ({
     name: path, label: path, type: 'select', value: 'ours', options: [['ours', `${t.ours}: ${JSON.stringify(ours)}`], ['theirs', `${t.theirs}: ${JSON.stringify(theirs)}`]],
   })),
-  send: (sides) => call('universe:merge', { target, sources: [source], resolutions: Object.fromEntries(Object.entries(sides).map(([path, take]) => [path, { take }])) }),
+  send: (sides) => send(Object.fromEntries(Object.entries(sides).map(([path, take]) => [path, { take }]))),
 });
+
+/** Merges, with a dialog for each page of conflicts. */
+async function merge(target, source) {
+  const resolutions = {};
+  const attempt = (chosen) => call('universe:merge', { target, sources: [source], resolutions: Object.assign(resolutions, chosen) })
+    .catch((error) => (error.code === 'MERGE_CONFLICT' ? { unresolved: error.details } : Promise.reject(error)));
+  let answer = await attempt({});
+  while (answer.unresolved) answer = await chooseSides(answer.unresolved, attempt);
+  return answer;
+}
 
 function Compare({ id, others }) {
   const other = route.value.query.with ?? others[0]?.id;
   const diff = useQuery('universe:diff', { from: id, to: other ?? id, values: true, limit: 200 });
-  const merge = () => call('universe:merge', { target: id, sources: [other] }).catch((error) => {
-    if (error.code !== 'MERGE_CONFLICT') throw error;
-    return resolve(id, other, error.details.conflicts);
-  });
   if (!other) return html`<p class="empty">${t.alone}</p>`;
   const text = (value) => (value === undefined ? '' : html`<code>${JSON.stringify(value)}</code>`);
   return html`<div class="filters"><${Choice} label=${t.other} value=${other} change=${(value) => refine({ with: value })} options=${others.map((one) => [one.id, named(one)])} />
-      <${Button} primary run=${merge} done=${t.merged}>${t.mergeInto}<//></div>
+      <${Button} primary run=${() => merge(id, other)} done=${t.merged}>${t.mergeInto}<//></div>
     <${Answer} of=${diff}>${({ added, changed, deleted, stats }) => html`${stats?.truncated && html`<p class="about">${t.truncated}</p>`}<${Table} label=${t.compare} empty=${t.same} rows=${[...added, ...changed, ...deleted].sort((a, b) => (a.path < b.path ? -1 : 1))} columns=${[
       [t.path, (row) => row.path], [t.ours, (row) => text(row.before)], [t.theirs, (row) => text(row.after)],
     ]} />`}<//>`;

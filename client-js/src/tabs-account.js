@@ -33,7 +33,7 @@ export class TabAccount {
   /** @param {'logout' | 'logoutAll'} operation @private */
   endLogin(operation) {
     /** @type {any} */ (this.client).logOutLocally(operation);
-    // Whatever the default is: the worker forgets the login also while it has no connection.
+    // The logout must reach the worker even with `queue: 'fail'`: offline, it still clears the stored login.
     return this.client.request('tabs:account', { operation, parameters: [] }, this.client.state === 'connected' ? { queue: 'wait' } : {});
   }
 

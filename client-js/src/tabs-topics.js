@@ -225,15 +225,15 @@ export class TabTopics {
 }
 
 /**
- * Refuses what the server would refuse, which would end the subscription of all tabs.
+ * Checks the size and the strings of `about`: a refusal by the server would end the subscription of all tabs.
  * @param {unknown} about
  */
 function checkAbout(about) {
   const refuse = (/** @type {string} */ problem) => {
     throw new StarlingError('VALIDATION_ERROR', `/about: ${problem}`);
   };
-  const isCut = (/** @type {unknown} */ text) => typeof text === 'string' && /\p{Surrogate}/u.test(text);
-  const json = JSON.stringify(about, (name, value) => (isCut(name) || isCut(value) ? refuse('has a lone surrogate') : value));
+  const hasLoneSurrogate = (/** @type {unknown} */ text) => typeof text === 'string' && /\p{Surrogate}/u.test(text);
+  const json = JSON.stringify(about, (name, value) => (hasLoneSurrogate(name) || hasLoneSurrogate(value) ? refuse('has a lone surrogate') : value));
   if (new TextEncoder().encode(json).length > ABOUT_BYTES_MAX) refuse(`has more than ${ABOUT_BYTES_MAX} bytes`);
 }
 

@@ -34,11 +34,11 @@ const isTemporary = (/** @type {any} */ error) => error.retryable || error.code 
 const REASON_MAX = 10_000;
 
 /**
- * The error of a handler as the server accepts it: a refused one would keep the lease until it expires.
+ * The parameters of `jobs:nack` for a handler's error. If the server refused them, the job would keep its lease until that expires.
  * @param {any} error
  */
-function failureOf(error) {
-  // `JSON.parse` quotes half of an emoji in its message, and so may the cut.
+function nackParams(error) {
+  // The server refuses lone surrogates. Messages of `JSON.parse` can have one, and truncation can leave one.
   const reason = String(error?.message ?? error).slice(0, REASON_MAX).replace(/\p{Surrogate}/gu, '\ufffd');
   const delayMs = Math.max(0, Math.ceil(error?.retryAfterMs ?? NaN));
   return { reason, permanent: error?.permanent === true, delayMs: Number.isSafeInteger(delayMs) ? delayMs : undefined };
@@ -201,7 +201,7 @@ export class Worker {
       // The client disconnected, so the acknowledgement may or may not have arrived. The lease expires.
       if (error?.code === 'REQUEST_CANCELLED' && this.client.state === 'disconnected') return forget();
       // If this fails too, the lease expires.
-      await this.report(entry, () => request('jobs:nack', failureOf(error))).catch(({ code }) => entry.aborted || code === 'LEASE_LOST' || forget());
+      await this.report(entry, () => request('jobs:nack', nackParams(error))).catch(({ code }) => entry.aborted || code === 'LEASE_LOST' || forget());
     } finally {
       clearInterval(timer);
     }

@@ -212,7 +212,7 @@ impl ServerArgs {
                 true => urls::connect(&self.url, &self.anonymous_options(ANSWER_TIMEOUT)).await?,
                 false => self.connect(ANSWER_TIMEOUT).await?,
             };
-            // The server limits each call, and allows a backup an hour.
+            // Wait as long as the server is alive: it times each call out, a backup after an hour.
             peer.start_heartbeat(ANSWER_TIMEOUT);
             let answer = peer.call(request).await;
             let _ = tokio::time::timeout(Duration::from_secs(1), peer.close()).await;

@@ -320,6 +320,7 @@ async fn the_store_keeps_as_much_of_a_history_as_history_bytes_allows() {
 
 #[tokio::test]
 async fn a_publication_is_delivered_although_its_commit_took_longer_than_its_age() {
+    // The access method has to outlast the age of the history.
     let slowly = async |_: Context, _: Value| {
         tokio::time::sleep(std::time::Duration::from_millis(20)).await;
         Ok(true)

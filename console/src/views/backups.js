@@ -9,7 +9,7 @@ import { Table } from '../ui/table.js';
 
 const t = texts.backups;
 
-/** The server allows these calls an hour, and answers when that is over. */
+/** No timeout in the client: the server limits backups and their verification to an hour. */
 const UNTIMED = { timeout: 0 };
 
 export function Backups() {

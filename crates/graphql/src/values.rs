@@ -1,5 +1,5 @@
 //! Conversions between JSON and the values of GraphQL. The library converts through serde, where
-//! `serde_json` disguises a number that it keeps as text (`19.90`, `1e-05`) as an object.
+//! `serde_json` represents an arbitrary-precision number (`19.90`, `1e-05`) as an object.
 
 use async_graphql::{Name, Value};
 use serde_json::Value as Json;
@@ -20,7 +20,7 @@ pub(crate) fn from_json(json: Json) -> Value {
     }
 }
 
-/// Turns the disguised numbers in a variable into numbers again.
+/// Replaces the objects that stand for numbers in a variable by these numbers.
 pub(crate) fn restore_numbers(value: &mut Value) {
     let [_, number_key] = RESERVED_JSON_KEYS;
     match value {

@@ -163,7 +163,7 @@ impl Hub {
     }
 
     /// Returns the bytes that one history may take beside all others; its current size is `before`.
-    /// Durable histories leave a quarter to volatile ones, which have no other place.
+    /// Durable histories leave a quarter to volatile ones, which cannot be read from the store.
     pub(super) fn history_room(&self, topic: &Topic, before: usize) -> usize {
         let max = self.0.options.history_bytes_max.0;
         let reserved = if topic.namespace.options().durable { max / 4 } else { 0 };

@@ -16,7 +16,7 @@ use super::topic_table::TopicTable;
 use base::StarlingId;
 use protocol::TopicPattern;
 
-/// Beyond the limit of patterns, each creator may still have the limit divided by this.
+/// The fair share of a creator beyond `patterns_max` is that limit divided by this.
 const SHARES: usize = 64;
 
 /// Who was the first to subscribe to a pattern.

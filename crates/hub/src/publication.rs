@@ -45,7 +45,7 @@ impl About {
     }
 
     fn bytes(&self) -> usize {
-        // As in a frame, with their escapes.
+        // Tags count with their JSON escapes, as they are in an encoded frame.
         let tags = self.tags.iter().flat_map(|tags| tags.iter());
         let tags = tags.map(|(name, text)| escaped_len(name) + escaped_len(text) + 64);
         let text = |text: &Option<String>| text.as_ref().map_or(0, |text| text.len() + 24);

@@ -42,8 +42,8 @@ pub enum EncodeError {
 }
 
 impl Codec {
-    /// About how many bytes a JSON text gains at most in this codec: `0.1` takes nine in
-    /// MessagePack.
+    /// Estimates how many bytes longer a JSON text is in this codec. In MessagePack, every float
+    /// takes nine bytes, also one as short as `0.1`.
     pub fn growth_of(self, json: &[u8]) -> usize {
         let (mut rest, mut growth) = (json, 0);
         while let (Self::MsgPack, Some(first)) = (self, rest.first()) {

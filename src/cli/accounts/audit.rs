@@ -80,7 +80,7 @@ pub(in crate::cli) fn run(args: AuditArgs) -> anyhow::Result<ExitCode> {
     Ok(if verified.intact { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Reads pages until there are `limit` records. One without a match may be followed by others.
+/// Reads pages until there are `limit` records. A filtered page can be empty before the last.
 fn newest(
     server: &ServerArgs,
     mut params: AuditListParams,

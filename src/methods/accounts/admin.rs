@@ -37,7 +37,7 @@ pub(super) fn add(to: &mut AccountMethods<'_>) {
     );
     to.method(api::USERS_KEYS, about("Lists the API keys of a user.").read_only(), keys);
     to.method(api::USERS_REVOKE_KEY, about("Revokes an API key of a user."), revoke_api_key);
-    // Not idempotent: a repeat could undo that somebody has removed the role since.
+    // Not idempotent: a repeat could restore a role that somebody has removed since.
     to.method(api::USERS_ASSIGN_ROLE, about("Assigns a role to a user."), assign_role);
     to.method(api::USERS_UNASSIGN_ROLE, about("Removes a role from a user.").idempotent(), unassign_role);
     to.permission = None;

@@ -11,8 +11,7 @@ use crate::api::{
     EmptyParams, TopicHistory, TopicHistoryParams, TopicList, TopicListParams, TopicNamespaceInfo,
     TopicNamespaces, TopicPresenceParams, TopicPublication, TopicStats, TopicStatsParams,
 };
-use base::StarlingId;
-use base::escaped_len;
+use base::{StarlingId, escaped_len};
 use hub::{Access, HistoryEntry, NamespaceOptions, Position, PresencePage};
 use protocol::{Codec, ErrorCode};
 use session::dispatch::{Context, MethodError};
@@ -62,12 +61,8 @@ pub(super) async fn history(
 fn fit_into_answer(mut past: Vec<HistoryEntry>, first: bool, codec: Codec) -> Vec<HistoryEntry> {
     let mut bytes = 0;
     let mut fits = |past: &HistoryEntry| {
-        let tags = past
-            .tags
-            .iter()
-            .flatten()
-            .map(|(name, text)| escaped_len(name) + escaped_len(text) + 8)
-            .sum::<usize>();
+        let tags = past.tags.iter().flatten();
+        let tags: usize = tags.map(|(name, text)| escaped_len(name) + escaped_len(text) + 8).sum();
         // The first one always fits, because a publication is never larger than a message.
         let first = bytes == 0;
         bytes += past.data.len() + codec.growth_of(past.data.as_raw().bytes) + tags + 128;

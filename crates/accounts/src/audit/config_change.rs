@@ -1,11 +1,11 @@
-//! The audit record of a configuration that is another one after a start.
+//! The audit record of a configuration that differs at a start from the last recorded one.
 
 use serde_json::Value as Json;
 
 use super::{AuditCaller, AuditEntry, AuditLog};
 use store::{AtomicCommit, Command, CommitOutcome, StoreError, Value, View};
 
-/// The store key of the configuration as the log has it, without secrets.
+/// The store key of the baseline: the last recorded configuration, without secrets.
 const CONFIG: &[u8] = b"audit:config";
 
 impl AuditLog {

@@ -144,7 +144,7 @@ impl Session {
 
     /// Sends `auth:changed`. It is not numbered, so the session notes which messages precede it.
     fn announce_permissions(&self) {
-        // For a peer that resumes meanwhile.
+        // Noted before sending too, so that a peer that resumes in between is notified.
         self.note_permissions_changed(|_| None);
         let principal = self.principal();
         let roles = principal.account().map(|account| &account.roles);

@@ -17,7 +17,7 @@ impl Session {
         let options = &self.shared.session_options;
         let unacknowledged = match state.replay_buffer.as_ref().filter(|_| self.dialect.extensions) {
             Some(buffer) if state.is_connected() => buffer.unacknowledged(),
-            // The responses that its full buffer refuses are not counted.
+            // The full buffer of a disconnected peer refuses responses without counting them.
             Some(_) => usize::MAX,
             None => 0,
         };
